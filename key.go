@@ -32,19 +32,19 @@ type KeyID string
 
 // Key is an API key as it is stored: the secret itself is not in it, only its hash.
 type Key struct {
-	ID     KeyID   `json:"id"`
-	Name   string  `json:"name"`
-	Scopes []Scope `json:"scopes"`
+	ID     KeyID   `json:"id" doc:"The public part of the key"`
+	Name   string  `json:"name" doc:"Who or what the key is for"`
+	Scopes []Scope `json:"scopes" doc:"What it may do: queue:write, stores:write, read, admin"`
 	// Stores limits ScopeQueueWrite to these; empty means all.
-	Stores []StoreID `json:"stores,omitempty"`
+	Stores []StoreID `json:"stores,omitempty" doc:"The stores that queue:write is for; all where absent"`
 	// Hash is the SHA-256 of the secret. The secret has 160 random bits, so that a slow hash would add nothing.
 	Hash      [sha256.Size]byte `json:"-"`
-	CreatedAt time.Time         `json:"created_at"`
-	RevokedAt *time.Time        `json:"revoked_at,omitempty"`
+	CreatedAt time.Time         `json:"created_at" doc:"When it was made"`
+	RevokedAt *time.Time        `json:"revoked_at,omitempty" doc:"When it was revoked, if it was"`
 	// ExpiresAt is when the key ends by itself; nil: never.
-	ExpiresAt *time.Time `json:"expires_at,omitempty"`
+	ExpiresAt *time.Time `json:"expires_at,omitempty" doc:"When it ends by itself; never where absent"`
 	// LastUsedAt is when the key was last used, to the hour; nil: never, as far as is known.
-	LastUsedAt *time.Time `json:"last_used_at,omitempty"`
+	LastUsedAt *time.Time `json:"last_used_at,omitempty" doc:"When it was last used, to the hour"`
 	Rev        uint64     `json:"-"`
 }
 

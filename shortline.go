@@ -17,9 +17,9 @@ var ErrNotFound = errors.New("not found")
 // FieldError is one thing that is wrong with one field of what a client sent.
 type FieldError struct {
 	// Field is the name as the client wrote it: a JSON path ("address.city"), a column, or a query parameter.
-	Field string `json:"field"`
+	Field string `json:"field" doc:"The member, column or parameter, as the client wrote it"`
 	// Detail says what is wrong and what would be right, as a sentence without a full stop.
-	Detail string `json:"detail"`
+	Detail string `json:"detail" doc:"What is wrong, and what would be right"`
 }
 
 // InvalidError reports every fault of one value at once; it never stands without a fault.

@@ -46,33 +46,33 @@ func storeIDFault(s string) string {
 
 // Address is where a store is, for people to read. Every part may be empty.
 type Address struct {
-	Street   string `json:"street,omitempty" maxLength:"400"`
-	City     string `json:"city,omitempty" maxLength:"400"`
-	State    string `json:"state,omitempty" maxLength:"400"`
-	Postcode string `json:"postcode,omitempty" maxLength:"400"`
+	Street   string `json:"street,omitempty" maxLength:"400" doc:"Street and house number"`
+	City     string `json:"city,omitempty" maxLength:"400" doc:"City, town or village"`
+	State    string `json:"state,omitempty" maxLength:"400" doc:"State or province; it chooses regional holidays"`
+	Postcode string `json:"postcode,omitempty" maxLength:"400" doc:"The postal code"`
 	Country  string `json:"country,omitempty" maxLength:"400" doc:"ISO 3166 code or name"`
 }
 
 // Store is a place with a queue. Its JSON form is the one of the public API.
 type Store struct {
-	ID    StoreID `json:"id"`
-	Name  string  `json:"name"`
-	Brand string  `json:"brand,omitempty"`
+	ID    StoreID `json:"id" doc:"Your id for the store: 1 to 64 letters, digits, '-', '_' or '.'"`
+	Name  string  `json:"name" doc:"The name that people see; at most 200 bytes"`
+	Brand string  `json:"brand,omitempty" doc:"The chain that it belongs to"`
 	// Lat and Lng are WGS 84 degrees, -90 to 90 and -180 to 180.
-	Lat     float64  `json:"lat"`
-	Lng     float64  `json:"lng"`
-	Address *Address `json:"address,omitempty"`
+	Lat     float64  `json:"lat" doc:"Latitude in degrees, -90 to 90"`
+	Lng     float64  `json:"lng" doc:"Longitude in degrees, -180 to 180"`
+	Address *Address `json:"address,omitempty" doc:"The postal address"`
 	// Timezone is an IANA name such as "America/New_York"; empty where none was given, and then the place of the store tells.
-	Timezone string `json:"timezone,omitempty"`
+	Timezone string `json:"timezone,omitempty" doc:"An IANA name such as America/New_York; by default that of the place"`
 	// TimezoneDerived says that Timezone was not given but is that of the place. Only answers have it; what comes back with it
 	// gives no time zone.
 	TimezoneDerived bool `json:"timezone_derived,omitempty" doc:"timezone was not given: it is that of the place. Sent back like this, it stays so"`
 	// Hours is in OpenStreetMap's opening_hours form; see ParseHours for the part of it that is understood.
-	Hours string   `json:"hours,omitempty"`
-	Tags  []string `json:"tags,omitempty"`
-	Phone string   `json:"phone,omitempty"`
+	Hours string   `json:"hours,omitempty" doc:"In OpenStreetMap's opening_hours syntax: Mo-Fr 08:00-18:00; PH off"`
+	Tags  []string `json:"tags,omitempty" doc:"Up to 32 labels to filter by, such as wifi"`
+	Phone string   `json:"phone,omitempty" doc:"The telephone number, in any form"`
 	// ServiceS is the mean number of seconds to serve one person; 0 where it is not given.
-	ServiceS float64 `json:"service_s,omitempty"`
+	ServiceS float64 `json:"service_s,omitempty" doc:"Mean seconds to serve one person; by default learned, or 60"`
 	// ServiceLearned says that ServiceS was not given but is learned (Queue.LearnedS). Only answers have it; what comes back with it
 	// gives no service time.
 	ServiceLearned bool `json:"service_learned,omitempty" doc:"service_s was not given: it is learned from the store's own reports. Sent back like this, it stays so"`

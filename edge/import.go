@@ -31,8 +31,8 @@ const (
 // ImportAnswer counts what became of the rows of an import.
 type ImportAnswer struct {
 	Imported  int `json:"imported" doc:"Rows that made or changed a store: created + updated"`
-	Created   int `json:"created"`
-	Updated   int `json:"updated"`
+	Created   int `json:"created" doc:"Rows that made a store"`
+	Updated   int `json:"updated" doc:"Rows that changed a store"`
 	Unchanged int `json:"unchanged" doc:"Rows whose store was there already, the same in every field"`
 	Rejected  int `json:"rejected" doc:"Rows that are not a store; the others went in all the same"`
 	// Errors names the first rejected rows.
@@ -56,8 +56,8 @@ func newImportAnswer() ImportAnswer {
 // ImportNote is a row that went in, but not as it was.
 type ImportNote struct {
 	Line  int                    `json:"line" doc:"The line where the row begins, from 1"`
-	ID    shortline.StoreID      `json:"id"`
-	Notes []shortline.FieldError `json:"notes"`
+	ID    shortline.StoreID      `json:"id" doc:"The store's id"`
+	Notes []shortline.FieldError `json:"notes" doc:"What was changed or left out"`
 }
 
 func (a *ImportAnswer) note(row *storefile.Row) {
@@ -92,7 +92,7 @@ func (a *ImportAnswer) finish(reader *storefile.Reader, survey *storefile.Survey
 type ImportError struct {
 	Line   int                    `json:"line" doc:"The line where the row begins, from 1"`
 	ID     string                 `json:"id,omitempty" doc:"The row's id, where it could be read"`
-	Errors []shortline.FieldError `json:"errors"`
+	Errors []shortline.FieldError `json:"errors" doc:"Every field at fault"`
 }
 
 func (a *ImportAnswer) reject(row *storefile.RowError) {

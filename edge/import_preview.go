@@ -46,8 +46,8 @@ func (ColumnMapping) Schema(huma.Registry) *huma.Schema {
 // PreviewRow is a store as it was understood.
 type PreviewRow struct {
 	Line   int             `json:"line" doc:"The line where the row begins, from 1"`
-	Store  shortline.Store `json:"store"`
-	Status string          `json:"status" enum:"new,changed,unchanged"`
+	Store  shortline.Store `json:"store" doc:"The store as it was understood"`
+	Status string          `json:"status" enum:"new,changed,unchanged" doc:"How it compares with the stored one"`
 	Loses  []string        `json:"loses,omitempty" doc:"Fields that the store has now and the row lacks"`
 }
 

@@ -44,7 +44,7 @@ func (noPast) Rollups(context.Context, shortline.StoreID, time.Time, time.Time) 
 
 // StatsAnswer is the answer to GET /v1/stores/{id}/stats.
 type StatsAnswer struct {
-	ID       shortline.StoreID `json:"id"`
+	ID       shortline.StoreID `json:"id" doc:"The store's id"`
 	Timezone string            `json:"timezone" doc:"The clock that days and hours are of: the store's own, UTC where it gave none"`
 	From     time.Time         `json:"from" doc:"How far back reports count; later ones count more, those of four weeks ago half"`
 	ServiceS float64           `json:"service_s" doc:"Mean seconds to serve one person that waits are computed with"`
@@ -52,19 +52,19 @@ type StatsAnswer struct {
 	Samples  int               `json:"samples" minimum:"0" doc:"Reports that all this is made of"`
 	// All hours of the week that are known, each counting the same.
 	MeanLength *float64   `json:"mean_length" nullable:"true" doc:"Over the hours of the week that are known; null where there are none"`
-	MeanWaitS  *int       `json:"mean_wait_s" nullable:"true"`
-	P90WaitS   *int       `json:"p90_wait_s" nullable:"true"`
+	MeanWaitS  *int       `json:"mean_wait_s" nullable:"true" doc:"Mean wait over those hours, in seconds"`
+	P90WaitS   *int       `json:"p90_wait_s" nullable:"true" doc:"Nine of ten waits are shorter"`
 	Busiest    []WeekHour `json:"busiest" doc:"Up to ten hours of the week, the longest queue first"`
 	Hours      []WeekHour `json:"hours" doc:"All 168 hours of the week, Monday from 00:00 on"`
 }
 
 // WeekHour is one hour of the week.
 type WeekHour struct {
-	Day        string   `json:"day" enum:"Mo,Tu,We,Th,Fr,Sa,Su"`
+	Day        string   `json:"day" enum:"Mo,Tu,We,Th,Fr,Sa,Su" doc:"The day of the week"`
 	Hour       int      `json:"hour" minimum:"0" maximum:"23" doc:"On the store's clock"`
 	Samples    int      `json:"samples" minimum:"0" doc:"Reports in this hour of the week; 0: it is not known"`
 	Weeks      int      `json:"weeks" minimum:"0" doc:"How many such hours they are of"`
-	MeanLength *float64 `json:"mean_length" nullable:"true"`
+	MeanLength *float64 `json:"mean_length" nullable:"true" doc:"Mean number of people waiting; null if not known"`
 	MeanWaitS  *int     `json:"mean_wait_s" nullable:"true" doc:"Expected seconds until somebody who joins then is served"`
 	P90WaitS   *int     `json:"p90_wait_s" nullable:"true" doc:"Nine of ten waits are shorter"`
 	Open       *bool    `json:"open" nullable:"true" doc:"Whether the store is usually open in the middle of this hour; a closed one has no line, whatever it reports. null where nobody can tell"`
@@ -167,7 +167,7 @@ func (s *Server) getStats(c echo.Context) error {
 
 // ForecastAnswer is the answer to GET /v1/stores/{id}/forecast.
 type ForecastAnswer struct {
-	ID       shortline.StoreID `json:"id"`
+	ID       shortline.StoreID `json:"id" doc:"The store's id"`
 	Timezone string            `json:"timezone" doc:"The store's own clock, UTC where it gave none"`
 	Observed int               `json:"observed_hours" minimum:"0" doc:"Hours with reports that the forecast is made of; with none, hours is empty"`
 	Hours    []ForecastHour    `json:"hours" doc:"The hours after the current one"`
@@ -178,10 +178,10 @@ type ForecastHour struct {
 	At        time.Time `json:"at" doc:"Beginning of the hour"`
 	Length    float64   `json:"length" minimum:"0" doc:"Expected mean length"`
 	LengthLow float64   `json:"length_low" minimum:"0" doc:"Four of five hours fall between low and high, by how past forecasts have fared"`
-	LengthHi  float64   `json:"length_high" minimum:"0"`
+	LengthHi  float64   `json:"length_high" minimum:"0" doc:"The upper end of the band around length"`
 	WaitS     int       `json:"wait_s" minimum:"0" doc:"Expected seconds until somebody who joins then is served"`
-	WaitLowS  int       `json:"wait_low_s" minimum:"0"`
-	WaitHighS int       `json:"wait_high_s" minimum:"0"`
+	WaitLowS  int       `json:"wait_low_s" minimum:"0" doc:"The lower end of the band around wait_s"`
+	WaitHighS int       `json:"wait_high_s" minimum:"0" doc:"The upper end of the band around wait_s"`
 	SeenWeeks int       `json:"seen_weeks" minimum:"0" doc:"In how many weeks this hour was reported; 0: the forecast rests on other hours"`
 	Open      *bool     `json:"open" nullable:"true" doc:"Whether the store is open in the middle of the hour; a closed one has no line, whatever is expected. null where nobody can tell"`
 }
@@ -246,8 +246,8 @@ func (sl *slot) forecastHour(a *attrs, q liveQueue, f insight.Forecast) Forecast
 
 // AccuracyAnswer is the answer to GET /v1/accuracy.
 type AccuracyAnswer struct {
-	Region   string          `json:"region"`
-	Unit     string          `json:"unit" enum:"people"`
+	Region   string          `json:"region" doc:"The region that answered"`
+	Unit     string          `json:"unit" enum:"people" doc:"The unit of the errors"`
 	Horizons []HorizonScores `json:"horizons" doc:"One for each horizon that has been scored; empty until there is a week of reports"`
 }
 

@@ -33,7 +33,7 @@ type NewKeyAnswer struct {
 
 // KeysAnswer lists the API keys, revoked ones too.
 type KeysAnswer struct {
-	Keys []shortline.Key `json:"keys"`
+	Keys []shortline.Key `json:"keys" doc:"The keys, without their secrets"`
 }
 
 // createKey answers POST /admin/v1/keys.

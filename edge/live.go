@@ -73,8 +73,8 @@ func (c *LiveConfig) defaults() {
 
 // LiveRegion is a place where live connections may go.
 type LiveRegion struct {
-	Name string `json:"name"`
-	URL  string `json:"url"`
+	Name string `json:"name" doc:"The region's name"`
+	URL  string `json:"url" doc:"Its base URL"`
 }
 
 // Elsewhere tells which regions live clients may go to when this node stops, best first, this one left out. near is the

@@ -16,7 +16,7 @@ const (
 
 // DaysAnswer is the answer to GET /v1/stores/{id}/days.
 type DaysAnswer struct {
-	ID       shortline.StoreID `json:"id"`
+	ID       shortline.StoreID `json:"id" doc:"The store's id"`
 	Timezone string            `json:"timezone" doc:"The store's own clock"`
 	Hours    []PastHour        `json:"hours" doc:"Every hour in order; the last is the current one"`
 }
@@ -24,7 +24,7 @@ type DaysAnswer struct {
 // PastHour sums up the reports of one hour.
 type PastHour struct {
 	At         time.Time `json:"at" doc:"Beginning of the hour"`
-	Reports    int       `json:"reports" minimum:"0"`
+	Reports    int       `json:"reports" minimum:"0" doc:"How many reports came in this hour"`
 	MeanWaitS  *int      `json:"mean_wait_s" nullable:"true" doc:"null without reports"`
 	MaxWaitS   *int      `json:"max_wait_s" nullable:"true" doc:"null without reports"`
 	UsualWaitS *int      `json:"usual_wait_s" nullable:"true" doc:"At this hour of the week; null if not known"`

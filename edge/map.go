@@ -21,12 +21,12 @@ const (
 
 // MapAnswer is the answer to GET /v1/map: stores in columns, which is a third of the size of objects and what maps want.
 type MapAnswer struct {
-	Region   string    `json:"region"`
-	AsOf     time.Time `json:"as_of"`
+	Region   string    `json:"region" doc:"The region that answered"`
+	AsOf     time.Time `json:"as_of" doc:"The answer holds all that was committed up to then"`
 	Complete bool      `json:"complete" doc:"false: there are more stores than limit, and none is listed. Ask for a smaller bbox, or draw /v1/heatmap"`
 	IDs      []string  `json:"ids" doc:"The nth entries of all lists are those of one store; the order means nothing"`
 	Lat      []float64 `json:"lat" doc:"Degrees, rounded to five decimals (a metre)"`
-	Lng      []float64 `json:"lng"`
+	Lng      []float64 `json:"lng" doc:"Longitudes, rounded like lat"`
 	WaitS    []*int    `json:"wait_s" doc:"Expected seconds until somebody who joins now is served; null while the store is closed, and where nothing can be said"`
 	Usual    []bool    `json:"usual" doc:"Whether the wait rests on what is usual at this hour alone, without a report"`
 	Open     []*bool   `json:"open" doc:"Whether it is open now; null where nobody can tell"`

@@ -66,7 +66,7 @@ type SettingsBody struct {
 
 // HistoryAnswer lists what happened, newest first.
 type HistoryAnswer struct {
-	History []regions.Entry `json:"history"`
+	History []regions.Entry `json:"history" doc:"What happened, newest first"`
 }
 
 // operateRoutes are the calls of operators.

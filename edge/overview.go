@@ -161,23 +161,23 @@ func parseBox(value string) (b box, err error) {
 
 // Heatmap is the answer to GET /v1/heatmap, a GeoJSON FeatureCollection (RFC 7946).
 type Heatmap struct {
-	Type     string        `json:"type" enum:"FeatureCollection"`
+	Type     string        `json:"type" enum:"FeatureCollection" doc:"The GeoJSON type"`
 	Res      int           `json:"res" minimum:"0" maximum:"7" doc:"The H3 resolution of the cells"`
-	AsOf     time.Time     `json:"as_of"`
+	AsOf     time.Time     `json:"as_of" doc:"The answer holds all that was committed up to then"`
 	Features []HeatFeature `json:"features" doc:"A cell each, those with the most people first"`
 }
 
 // HeatFeature is one cell.
 type HeatFeature struct {
-	Type       string       `json:"type" enum:"Feature"`
+	Type       string       `json:"type" enum:"Feature" doc:"The GeoJSON type"`
 	ID         string       `json:"id" doc:"The H3 cell"`
-	Geometry   HeatGeometry `json:"geometry"`
-	Properties HeatLoad     `json:"properties"`
+	Geometry   HeatGeometry `json:"geometry" doc:"The cell's outline"`
+	Properties HeatLoad     `json:"properties" doc:"The queues in the cell"`
 }
 
 // HeatGeometry is a cell's outline.
 type HeatGeometry struct {
-	Type        string           `json:"type" enum:"Polygon"`
+	Type        string           `json:"type" enum:"Polygon" doc:"The GeoJSON type"`
 	Coordinates [][][2]longitude `json:"coordinates" doc:"Longitude and latitude. Across the antimeridian longitudes go on past 180, so that the outline is whole"`
 }
 
@@ -194,11 +194,11 @@ func (longitude) Schema(huma.Registry) *huma.Schema { return &huma.Schema{Type: 
 
 // HeatLoad is the load of a cell.
 type HeatLoad struct {
-	Stores     int      `json:"stores" minimum:"1"`
+	Stores     int      `json:"stores" minimum:"1" doc:"How many stores the cell has"`
 	Reporting  int      `json:"reporting" minimum:"0" doc:"Stores whose line is known now"`
 	People     int64    `json:"people" minimum:"0" doc:"Expected to wait in all of them"`
 	MeanLength *float64 `json:"mean_length" nullable:"true" doc:"Over those whose line is known"`
-	MeanWaitS  *int     `json:"mean_wait_s" nullable:"true"`
+	MeanWaitS  *int     `json:"mean_wait_s" nullable:"true" doc:"Mean of the known waits, in seconds"`
 }
 
 func people(v float64) int64 { return int64(math.Round(v)) }
@@ -286,31 +286,31 @@ func (s *Server) getHeatmap(c echo.Context) error {
 
 // OverviewAnswer is the answer to GET /v1/analytics/overview.
 type OverviewAnswer struct {
-	Region     string      `json:"region"`
-	AsOf       time.Time   `json:"as_of"`
-	Stores     int         `json:"stores" minimum:"0"`
+	Region     string      `json:"region" doc:"The region that answered"`
+	AsOf       time.Time   `json:"as_of" doc:"The answer holds all that was committed up to then"`
+	Stores     int         `json:"stores" minimum:"0" doc:"How many stores there are"`
 	Reporting  int         `json:"reporting" minimum:"0" doc:"Stores whose line is known now"`
 	People     int64       `json:"people" minimum:"0" doc:"Expected to wait in all of them"`
-	MeanLength *float64    `json:"mean_length" nullable:"true"`
-	MeanWaitS  *int        `json:"mean_wait_s" nullable:"true"`
+	MeanLength *float64    `json:"mean_length" nullable:"true" doc:"Mean length of the known lines"`
+	MeanWaitS  *int        `json:"mean_wait_s" nullable:"true" doc:"Mean of the known waits, in seconds"`
 	Busiest    []BusyStore `json:"busiest" doc:"The ten stores with the longest wait"`
 	Cells      []BusyCell  `json:"cells" doc:"The ten H3 cells of resolution 5 with the most people"`
 }
 
 // BusyStore is one of the stores with the longest wait.
 type BusyStore struct {
-	ID     shortline.StoreID `json:"id"`
-	Lat    float64           `json:"lat"`
-	Lng    float64           `json:"lng"`
-	Length int               `json:"length"`
-	WaitS  int               `json:"wait_s"`
+	ID     shortline.StoreID `json:"id" doc:"The store's id"`
+	Lat    float64           `json:"lat" doc:"Latitude in degrees"`
+	Lng    float64           `json:"lng" doc:"Longitude in degrees"`
+	Length int               `json:"length" doc:"How many people wait"`
+	WaitS  int               `json:"wait_s" doc:"The expected wait in seconds"`
 }
 
 // BusyCell is one of the cells with the most people.
 type BusyCell struct {
-	Cell string  `json:"cell"`
+	Cell string  `json:"cell" doc:"The H3 cell"`
 	Lat  float64 `json:"lat" doc:"Of its middle"`
-	Lng  float64 `json:"lng"`
+	Lng  float64 `json:"lng" doc:"Longitude of its middle"`
 	HeatLoad
 }
 

@@ -24,7 +24,7 @@ const (
 // QueueState is the line of one store: the last report, and what that and the hour say of now. Where nothing was reported, or taken back, all that
 // is of the report is null. The waits are null where nothing can be said, and while the store is closed.
 type QueueState struct {
-	ID        shortline.StoreID `json:"id"`
+	ID        shortline.StoreID `json:"id" doc:"The store's id"`
 	Length    *int              `json:"length" nullable:"true" minimum:"0" maximum:"1000000" doc:"People waiting, as last reported"`
 	WaitS     *int              `json:"wait_s" nullable:"true" doc:"Expected seconds until somebody who joins now is served; null while the store is closed, and where nothing can be said"`
 	WaitLowS  *int              `json:"wait_low_s" nullable:"true" doc:"One of ten waits is shorter"`
@@ -236,7 +236,7 @@ func idempotency(r *http.Request, key *shortline.Key, body []byte) (*replication
 
 // QueuesAnswer has a result for each update, in order.
 type QueuesAnswer struct {
-	Results []QueuesResult `json:"results"`
+	Results []QueuesResult `json:"results" doc:"One for each update, in order"`
 }
 
 // QueuesResult is the queue as it is now, or the problem with this one update.
@@ -260,9 +260,9 @@ func (r QueuesResult) MarshalJSON() ([]byte, error) {
 // queuesBody is the JSON of POST /v1/queues.
 type queuesBody struct {
 	Updates []struct {
-		ID shortline.StoreID `json:"id"`
+		ID shortline.StoreID `json:"id" doc:"The store's id"`
 		QueueBody
-	} `json:"updates" minItems:"1" maxItems:"1000"`
+	} `json:"updates" minItems:"1" maxItems:"1000" doc:"The reports, applied in order"`
 }
 
 // postQueues answers POST /v1/queues. One update that is refused does not touch its neighbours.

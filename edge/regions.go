@@ -18,15 +18,15 @@ import (
 // RouteAnswer is the answer to GET /v1/route.
 type RouteAnswer struct {
 	Regions     []RouteRegion `json:"regions" doc:"In the order in which this client should try them"`
-	Client      RouteClient   `json:"client"`
+	Client      RouteClient   `json:"client" doc:"Where the client is taken to be"`
 	Explanation string        `json:"explanation" doc:"Why the first is the first"`
 	Region      string        `json:"region" doc:"The region that answered"`
 }
 
 // RouteClient is where the client is taken to be.
 type RouteClient struct {
-	Lat    float64 `json:"lat" minimum:"-90" maximum:"90"`
-	Lng    float64 `json:"lng" minimum:"-180" maximum:"180"`
+	Lat    float64 `json:"lat" minimum:"-90" maximum:"90" doc:"Latitude in degrees"`
+	Lng    float64 `json:"lng" minimum:"-180" maximum:"180" doc:"Longitude in degrees"`
 	Source string  `json:"source" enum:"query,header,geoip,region" doc:"What it was taken from: the coordinates of the request, a header of a trusted proxy, the client's address, or nothing but this node's own region"`
 	Header string  `json:"header,omitempty" doc:"The header's name, where it was one"`
 	Addr   string  `json:"addr,omitempty" doc:"The client's address as this node knows it"`
@@ -34,10 +34,10 @@ type RouteClient struct {
 
 // RouteRegion is one region for a client.
 type RouteRegion struct {
-	Name      regions.ID `json:"name"`
+	Name      regions.ID `json:"name" doc:"The region's name"`
 	DistanceM float64    `json:"distance_m" minimum:"0" doc:"Great-circle distance in metres"`
-	Health    string     `json:"health" enum:"healthy,unhealthy"`
-	State     string     `json:"state" enum:"active,draining,drained"`
+	Health    string     `json:"health" enum:"healthy,unhealthy" doc:"Whether any of its nodes is ready"`
+	State     string     `json:"state" enum:"active,draining,drained" doc:"Only an active region takes clients"`
 	URL       string     `json:"url" doc:"Base URL; empty where none is known"`
 	Use       bool       `json:"use" doc:"Whether it is fit for this client now; the others are there in case that nothing else is left"`
 	Why       string     `json:"why" doc:"Why, in words"`
@@ -45,39 +45,39 @@ type RouteRegion struct {
 
 // RegionsAnswer is the answer to GET /v1/regions.
 type RegionsAnswer struct {
-	Regions []RegionInfo `json:"regions"`
+	Regions []RegionInfo `json:"regions" doc:"Every region that this node knows"`
 	Primary *regions.ID  `json:"primary" nullable:"true" doc:"The region that takes writes; null while there is none"`
 	Epoch   uint64       `json:"epoch" doc:"Counts the changes of the primary; 0 where there is no control plane"`
 	Region  string       `json:"region" doc:"The region that answered, as it sees the others"`
-	AsOf    time.Time    `json:"as_of"`
+	AsOf    time.Time    `json:"as_of" doc:"When the node saw them like this"`
 }
 
 // RegionInfo is one region.
 type RegionInfo struct {
-	Name        regions.ID `json:"name"`
-	Role        string     `json:"role" enum:"primary,standby,witness"`
+	Name        regions.ID `json:"name" doc:"The region's name"`
+	Role        string     `json:"role" enum:"primary,standby,witness" doc:"The primary takes writes; a witness votes"`
 	State       string     `json:"state" enum:"active,draining,drained" doc:"What it is there for; clients are not sent to one that is draining or drained"`
 	Health      string     `json:"health" enum:"healthy,unhealthy" doc:"Whether any of its nodes is ready"`
-	Lat         float64    `json:"lat" minimum:"-90" maximum:"90"`
-	Lng         float64    `json:"lng" minimum:"-180" maximum:"180"`
+	Lat         float64    `json:"lat" minimum:"-90" maximum:"90" doc:"Latitude in degrees"`
+	Lng         float64    `json:"lng" minimum:"-180" maximum:"180" doc:"Longitude in degrees"`
 	URL         string     `json:"url" doc:"Base URL; empty where none is known"`
 	LagS        float64    `json:"lag_s" minimum:"0" doc:"How far its most advanced node may be behind the primary"`
 	RTTMS       *float64   `json:"rtt_ms" nullable:"true" doc:"Estimated round trip from the node that answered; null where it is not known"`
 	Load        float64    `json:"load" minimum:"0" doc:"Part of its capacity in use; 0 where no capacity is set"`
 	CapacityRPS float64    `json:"capacity_rps" minimum:"0" doc:"Requests a second that it is meant to bear; 0 where it is not set"`
 	Spill       float64    `json:"spill" minimum:"0" maximum:"1" doc:"Share of the clients nearest to it that are sent elsewhere"`
-	Nodes       []NodeInfo `json:"nodes"`
+	Nodes       []NodeInfo `json:"nodes" doc:"The region's nodes"`
 }
 
 // NodeInfo is one node of a region.
 type NodeInfo struct {
-	Name    string   `json:"name"`
-	Health  string   `json:"health" enum:"healthy,starting,unhealthy,stopping,dead,flapping,silent"`
+	Name    string   `json:"name" doc:"The node's name"`
+	Health  string   `json:"health" enum:"healthy,starting,unhealthy,stopping,dead,flapping,silent" doc:"How it is"`
 	Reason  string   `json:"reason,omitempty" doc:"Why it is not healthy"`
-	URL     string   `json:"url"`
+	URL     string   `json:"url" doc:"Base URL; empty where none is known"`
 	Addrs   []string `json:"addrs,omitempty" doc:"Its public addresses, for DNS"`
-	Version string   `json:"version"`
-	LagS    float64  `json:"lag_s" minimum:"0"`
+	Version string   `json:"version" doc:"The version of its program"`
+	LagS    float64  `json:"lag_s" minimum:"0" doc:"Seconds that it may be behind the primary"`
 	RTTMS   float64  `json:"rtt_ms" minimum:"0" doc:"Estimated round trip from the node that answered; 0 where it is not known"`
 	LoadRPS float64  `json:"load_rps" minimum:"0" doc:"Requests a second"`
 	SkewMS  float64  `json:"skew_ms" doc:"How far its clock is ahead of that of the node that answered"`

@@ -30,7 +30,7 @@ type TillKeysRequest struct {
 
 // NewKeysAnswer has the keys just made, in the order of the request's stores.
 type NewKeysAnswer struct {
-	Keys []NewKeyAnswer `json:"keys"`
+	Keys []NewKeyAnswer `json:"keys" doc:"One for each store, with its secret"`
 }
 
 func tillKey(key *shortline.Key) bool { return key.Till() != "" }

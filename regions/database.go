@@ -10,9 +10,9 @@ import (
 // Order is what makes a command to a database newer than another: commands of one deployment come from many controllers,
 // of which only the latest counts. An agent keeps the highest that it has seen on disk and refuses lower ones.
 type Order struct {
-	Epoch   uint64 `json:"epoch"`
-	Attempt uint32 `json:"attempt"`
-	Term    uint64 `json:"term"` // of the control leader that gives it
+	Epoch   uint64 `json:"epoch" doc:"The epoch of the command"`
+	Attempt uint32 `json:"attempt" doc:"Grows whenever older commands must stop counting"`
+	Term    uint64 `json:"term" doc:"The term of the control leader that gave it"`
 }
 
 // Less tells whether o is older than p.
@@ -44,46 +44,46 @@ const (
 // DatabaseStatus is what an agent tells of its database. Positions may be compared only between servers whose Epoch and
 // Timeline are the same.
 type DatabaseStatus struct {
-	Region ID     `json:"region"`
-	Order  Order  `json:"order"` // the highest command seen
-	Role   Role   `json:"role"`
-	System string `json:"system"` // PostgreSQL's system identifier: servers of one history have one
+	Region ID     `json:"region" doc:"The region's name"`
+	Order  Order  `json:"order" doc:"The highest command seen"`
+	Role   Role   `json:"role" doc:"primary, standby, starting, rejoin or down"`
+	System string `json:"system" doc:"PostgreSQL's system identifier; servers of one history share it"`
 	// Epoch is that of the control row, as far as it is replayed here.
-	Epoch    uint64 `json:"epoch"`
-	Timeline uint32 `json:"timeline"`
+	Epoch    uint64 `json:"epoch" doc:"The newest epoch that it has replayed"`
+	Timeline uint32 `json:"timeline" doc:"PostgreSQL's timeline"`
 	// Position is, on a standby, the greater of what was received and what was replayed; on a primary the flushed position.
-	Position LSN `json:"position"`
+	Position LSN `json:"position" doc:"How far its log goes, in bytes"`
 	// Upstream is the region that it streams from, or is told to ("" if detached); Streaming says that it does.
-	Upstream  ID   `json:"upstream,omitempty"`
-	Streaming bool `json:"streaming,omitempty"`
+	Upstream  ID   `json:"upstream,omitempty" doc:"The region that it is told to follow"`
+	Streaming bool `json:"streaming,omitempty" doc:"It receives the log of that region"`
 	// Paused says that this standby replays nothing of what it receives.
-	Paused bool `json:"paused,omitempty"`
+	Paused bool `json:"paused,omitempty" doc:"It replays nothing of what it receives"`
 	// ReadOnly says that a primary is fenced: new transactions cannot write.
-	ReadOnly bool `json:"read_only,omitempty"`
+	ReadOnly bool `json:"read_only,omitempty" doc:"New transactions on this primary cannot write"`
 	// Fenced says that this primary was started and nobody has confirmed since that it still is the one: its new transactions cannot
 	// write, and no commit is acknowledged. SetSync and then ReadOnly(false) of its own epoch or a later one confirm it, or the
 	// agent's own look at the control state does.
-	Fenced bool `json:"fenced,omitempty"`
+	Fenced bool `json:"fenced,omitempty" doc:"It started as primary and is not confirmed yet"`
 	// Sync are the standbys of which any one has to confirm a commit on this primary, or would have to if this standby were promoted, as in
 	// force; empty: none.
-	Sync []ID `json:"sync,omitempty"`
+	Sync []ID `json:"sync,omitempty" doc:"The standbys of which one must confirm each commit"`
 	// Standbys are those that stream from this primary, with the position that each has flushed.
-	Standbys map[ID]LSN `json:"standbys,omitempty"`
+	Standbys map[ID]LSN `json:"standbys,omitempty" doc:"The position that each standby has flushed, by region"`
 	// Rejoin tells how far a rejoin has come.
-	Rejoin *RejoinStatus `json:"rejoin,omitempty"`
-	PID    int           `json:"pid,omitempty"` // of the server, where the agent runs it
-	Err    string        `json:"err,omitempty"` // what is wrong, for people
-	At     time.Time     `json:"at"`
+	Rejoin *RejoinStatus `json:"rejoin,omitempty" doc:"How far a rewind or copy has come"`
+	PID    int           `json:"pid,omitempty" doc:"The server's process, where the agent runs it"`
+	Err    string        `json:"err,omitempty" doc:"What is wrong, in words"`
+	At     time.Time     `json:"at" doc:"When this was observed"`
 }
 
 // RejoinStatus is the progress of making a server a standby again.
 type RejoinStatus struct {
-	Step  string `json:"step"` // "export", "rewind", "basebackup", "start", "catch-up"
-	Done  int64  `json:"done_bytes,omitempty"`
-	Total int64  `json:"total_bytes,omitempty"` // 0: not known
+	Step  string `json:"step" doc:"export, rewind, basebackup, start or catch-up"`
+	Done  int64  `json:"done_bytes,omitempty" doc:"Bytes copied so far"`
+	Total int64  `json:"total_bytes,omitempty" doc:"Bytes to copy, if known"`
 	// Exported is the file with the transactions that only this server had; empty: there were none.
-	Exported string `json:"exported,omitempty"`
-	Lost     int    `json:"lost_writes,omitempty"`
+	Exported string `json:"exported,omitempty" doc:"The file with the transactions that only this server had"`
+	Lost     int    `json:"lost_writes,omitempty" doc:"How many writes only this server had"`
 }
 
 // Promotion tells where a new epoch left the history of the one before.

@@ -45,87 +45,87 @@ func (v Verb) Names() ID {
 
 // Outcome is what became of a Verb, or what would.
 type Outcome struct {
-	Verb     VerbName `json:"verb"`
-	Region   ID       `json:"region,omitempty"`
-	DryRun   bool     `json:"dry_run"`
-	Accepted bool     `json:"accepted"` // it is done, or under way; with dry_run: it would be
+	Verb     VerbName `json:"verb" doc:"What was asked for"`
+	Region   ID       `json:"region,omitempty" doc:"The region that it is about"`
+	DryRun   bool     `json:"dry_run" doc:"It was a dry run, and nothing changed"`
+	Accepted bool     `json:"accepted" doc:"It is done or under way; with dry_run, it would be"`
 	// Epoch is that of the operation that was begun; its end is in the history.
-	Epoch    uint64          `json:"epoch,omitempty"`
-	Blockers []*RefusedError `json:"blockers"`
+	Epoch    uint64          `json:"epoch,omitempty" doc:"The epoch of the operation that began"`
+	Blockers []*RefusedError `json:"blockers" doc:"The rules that refuse it"`
 	// Overridden are the rules that it breaks by force.
-	Overridden []Rule `json:"overridden,omitempty"`
-	Plan       Plan   `json:"plan"`
+	Overridden []Rule `json:"overridden,omitempty" doc:"The rules that it breaks by force"`
+	Plan       Plan   `json:"plan" doc:"What it does, and what that costs"`
 }
 
 // Plan is what a verb costs.
 type Plan struct {
-	PauseS       float64  `json:"pause_s"`        // expected, for writes
-	BytesAtRisk  int64    `json:"bytes_at_risk"`  // of log with acknowledged writes
-	WritesAtRisk int64    `json:"writes_at_risk"` // about
-	BehindBytes  int64    `json:"behind_bytes"`   // of the target
-	Steps        []string `json:"steps"`
+	PauseS       float64  `json:"pause_s" doc:"Seconds that writes are expected to wait"`
+	BytesAtRisk  int64    `json:"bytes_at_risk" doc:"Bytes of log with acknowledged writes that could be lost"`
+	WritesAtRisk int64    `json:"writes_at_risk" doc:"About how many writes those are"`
+	BehindBytes  int64    `json:"behind_bytes" doc:"Bytes of log that the target is behind"`
+	Steps        []string `json:"steps" doc:"What happens, in order"`
 	// CapacityUsed is the part of the capacity that is left which would be in use afterwards; nil: not known, or none is taken away.
-	CapacityUsed *float64   `json:"capacity_used,omitempty"`
-	Durability   Durability `json:"durability_after"`
+	CapacityUsed *float64   `json:"capacity_used,omitempty" doc:"Share of the remaining capacity in use afterwards"`
+	Durability   Durability `json:"durability_after" doc:"How safe writes are afterwards"`
 }
 
 // Cluster is the whole deployment as the control leader sees it, or as far as another node can tell.
 type Cluster struct {
-	Cluster       string          `json:"cluster"`
-	ClusterID     string          `json:"cluster_id"`
-	Epoch         uint64          `json:"epoch"`
-	Primary       ID              `json:"primary"`
-	PrimaryEpoch  uint64          `json:"primary_epoch"`
-	Leader        string          `json:"leader"`   // the node that leads the control plane, "" if unknown
-	Complete      bool            `json:"complete"` // false: not from the leader, without what only it sees
-	Durability    Durability      `json:"durability"`
-	Sync          []ID            `json:"sync"`
-	Paused        *Note           `json:"paused,omitempty"`
-	Operation     *Operation      `json:"operation,omitempty"`
-	LastAutomatic *Automatic      `json:"last_automatic,omitempty"`
-	LeaseS        *float64        `json:"lease_age_s,omitempty"` // since the last renewal
-	Risk          *Risk           `json:"risk,omitempty"`
-	Blocked       []*RefusedError `json:"blocked"` // what bars a failover that is wanted now
-	Stopped       *Stopped        `json:"stopped,omitempty"`
-	Regions       []ClusterRegion `json:"regions"`
-	At            time.Time       `json:"at"`
+	Cluster       string          `json:"cluster" doc:"The deployment's name"`
+	ClusterID     string          `json:"cluster_id" doc:"A random id, made when it was set up"`
+	Epoch         uint64          `json:"epoch" doc:"The newest epoch that began"`
+	Primary       ID              `json:"primary" doc:"The region that takes writes"`
+	PrimaryEpoch  uint64          `json:"primary_epoch" doc:"The epoch in which it does"`
+	Leader        string          `json:"leader" doc:"The node that leads the control plane; empty if unknown"`
+	Complete      bool            `json:"complete" doc:"false: it lacks what only the leader sees"`
+	Durability    Durability      `json:"durability" doc:"How safe acknowledged writes are"`
+	Sync          []ID            `json:"sync" doc:"The standbys that confirm writes"`
+	Paused        *Note           `json:"paused,omitempty" doc:"Who paused automatic failover"`
+	Operation     *Operation      `json:"operation,omitempty" doc:"The change of primary that is under way"`
+	LastAutomatic *Automatic      `json:"last_automatic,omitempty" doc:"The last automatic failover"`
+	LeaseS        *float64        `json:"lease_age_s,omitempty" doc:"Seconds since the primary renewed its lease"`
+	Risk          *Risk           `json:"risk,omitempty" doc:"What a failure of the primary would cost now"`
+	Blocked       []*RefusedError `json:"blocked" doc:"The rules that bar a failover that is needed now"`
+	Stopped       *Stopped        `json:"stopped,omitempty" doc:"Why no write is taken, if none is"`
+	Regions       []ClusterRegion `json:"regions" doc:"Every region"`
+	At            time.Time       `json:"at" doc:"When this was observed"`
 }
 
 // ClusterRegion is one region of a Cluster.
 type ClusterRegion struct {
-	Name     ID              `json:"name"`
-	Role     string          `json:"role"` // primary, standby, witness
-	State    Duty            `json:"state"`
-	Held     bool            `json:"held"`
-	Rebuild  bool            `json:"rebuild"`
-	Why      string          `json:"why,omitempty"`
-	Sync     bool            `json:"sync"` // it confirms writes
-	Database *DatabaseStatus `json:"database,omitempty"`
-	Silent   float64         `json:"silent_s"` // for how long its agent has not answered
-	Err      string          `json:"err,omitempty"`
-	LagBytes *int64          `json:"lag_bytes,omitempty"` // of a standby of the primary
-	Next     string          `json:"next,omitempty"`      // what to do about it, where it is not well
+	Name     ID              `json:"name" doc:"The region's name"`
+	Role     string          `json:"role" doc:"primary, standby or witness"`
+	State    Duty            `json:"state" doc:"active, draining or drained"`
+	Held     bool            `json:"held" doc:"It came back from a failure; undrain lets it be primary again"`
+	Rebuild  bool            `json:"rebuild" doc:"Its database must be copied anew"`
+	Why      string          `json:"why,omitempty" doc:"Why it is in this state"`
+	Sync     bool            `json:"sync" doc:"It confirms writes"`
+	Database *DatabaseStatus `json:"database,omitempty" doc:"What its database last said"`
+	Silent   float64         `json:"silent_s" doc:"Seconds since its agent last answered"`
+	Err      string          `json:"err,omitempty" doc:"What went wrong when its agent was asked"`
+	LagBytes *int64          `json:"lag_bytes,omitempty" doc:"Bytes of log that it is behind the primary"`
+	Next     string          `json:"next,omitempty" doc:"What to do, where it is not well"`
 }
 
 // Explanation says why a region can or cannot be primary now.
 type Explanation struct {
-	Region     ID      `json:"region"`
-	Can        bool    `json:"can_be_primary"` // by a switchover, now
-	Summary    string  `json:"summary"`
-	Switchover []Check `json:"switchover"`
-	Failover   []Check `json:"failover"`
-	Drain      []Check `json:"drain"`
+	Region     ID      `json:"region" doc:"The region's name"`
+	Can        bool    `json:"can_be_primary" doc:"A switchover to it would be accepted now"`
+	Summary    string  `json:"summary" doc:"The result in words"`
+	Switchover []Check `json:"switchover" doc:"The rules for a switchover to it"`
+	Failover   []Check `json:"failover" doc:"The rules for a failover to it"`
+	Drain      []Check `json:"drain" doc:"The rules for draining it"`
 	// Stopped is about the whole deployment, Next about the region.
-	Stopped *Stopped `json:"stopped,omitempty"`
-	Next    string   `json:"next,omitempty"`
+	Stopped *Stopped `json:"stopped,omitempty" doc:"Why no write is taken, if none is"`
+	Next    string   `json:"next,omitempty" doc:"What to do about the region"`
 }
 
 // Check is one rule with what was found.
 type Check struct {
-	Rule      Rule   `json:"rule"`
-	OK        bool   `json:"ok"`
-	Forceable bool   `json:"forceable"`
-	Detail    string `json:"detail,omitempty"`
+	Rule      Rule   `json:"rule" doc:"The rule's name"`
+	OK        bool   `json:"ok" doc:"The rule is met"`
+	Forceable bool   `json:"forceable" doc:"An operator may override it with force"`
+	Detail    string `json:"detail,omitempty" doc:"Why it is not met"`
 }
 
 // Room is how a region's load fits into the others. The zero value says that it is not known.

@@ -2,17 +2,17 @@ package regions
 
 // Risk is what would happen if the primary region failed now.
 type Risk struct {
-	To ID `json:"to,omitempty"` // who would most likely take over
+	To ID `json:"to,omitempty" doc:"The region that would most likely take over"`
 	// Bytes of log with acknowledged writes would be lost; 0 in quorum mode. Writes is an estimate of how many that are.
-	Bytes  int64 `json:"bytes"`
-	Writes int64 `json:"writes"`
+	Bytes  int64 `json:"bytes" doc:"Bytes of log with acknowledged writes that would be lost"`
+	Writes int64 `json:"writes" doc:"About how many writes those are"`
 	// Behind is how many bytes To is behind, confirmed or not.
-	Behind int64 `json:"behind_bytes"`
+	Behind int64 `json:"behind_bytes" doc:"Bytes of log that this region is behind"`
 	// PauseS is about how long writes would wait, 0 where nobody can tell because an operator is needed.
-	PauseS float64 `json:"pause_s"`
+	PauseS float64 `json:"pause_s" doc:"Seconds that writes would wait; 0 where an operator is needed"`
 	// Barred is the rule that would keep a failover from happening by itself, "" for none; Why says it in words.
-	Barred Rule   `json:"barred,omitempty"`
-	Why    string `json:"why,omitempty"`
+	Barred Rule   `json:"barred,omitempty" doc:"The rule that would bar an automatic failover"`
+	Why    string `json:"why,omitempty" doc:"That rule in words"`
 }
 
 // bytesAWrite is what a write takes in the log, roughly: a queue, a change, an idempotency row and their index entries.

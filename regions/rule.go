@@ -59,8 +59,8 @@ func Forceables() []Rule { return slices.Clone(forceable) }
 
 // RefusedError says which rule a command would break. The state is as it was.
 type RefusedError struct {
-	Rule   Rule   `json:"rule"`
-	Detail string `json:"detail"`
+	Rule   Rule   `json:"rule" doc:"The rule's name"`
+	Detail string `json:"detail" doc:"Why it refuses"`
 }
 
 func (e *RefusedError) Error() string { return e.Detail + " (rule " + string(e.Rule) + ")" }

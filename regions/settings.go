@@ -12,10 +12,10 @@ import (
 
 // Setting is one setting of a region's PostgreSQL.
 type Setting struct {
-	Name  string `json:"name"`
-	Value string `json:"value,omitempty"` // in force; "" where the server does not run
-	Given string `json:"given,omitempty"` // by a SettingsChange or ALTER SYSTEM; "": it is as the agent was started
-	Next  string `json:"next,omitempty"`  // in force after a restart; "": none is needed
+	Name  string `json:"name" doc:"PostgreSQL's name for the setting"`
+	Value string `json:"value,omitempty" doc:"The value in force, while the server runs"`
+	Given string `json:"given,omitempty" doc:"The value that a change or ALTER SYSTEM gave it"`
+	Next  string `json:"next,omitempty" doc:"The value after a restart, where one is needed"`
 }
 
 // Configurer is a Database whose PostgreSQL takes other settings.
@@ -29,11 +29,11 @@ type Configurer interface {
 
 // ServerSettings are those of one region's server.
 type ServerSettings struct {
-	Region   ID        `json:"region"`
-	Primary  bool      `json:"primary"`
-	Works    bool      `json:"works"`         // it is the primary, or follows it
-	Settings []Setting `json:"settings"`      // none: they are not known
-	Err      string    `json:"err,omitempty"` // why that is so, or why it does not work
+	Region   ID        `json:"region" doc:"The region's name"`
+	Primary  bool      `json:"primary" doc:"It is the primary"`
+	Works    bool      `json:"works" doc:"It is the primary, or follows it"`
+	Settings []Setting `json:"settings" nullable:"true" doc:"Its settings; empty or null if not known"`
+	Err      string    `json:"err,omitempty" doc:"Why they are not known, or why it does not work"`
 }
 
 // SettingsChange is what somebody wants of the settings of all regions' servers.
@@ -46,17 +46,17 @@ type SettingsChange struct {
 
 // SettingsStep is one thing to do about the settings of a region; the zero value says that nothing is.
 type SettingsStep struct {
-	Region  ID                `json:"region,omitempty"`
-	Set     map[string]string `json:"set,omitempty"`
-	Restart bool              `json:"restart,omitempty"`
-	Wait    string            `json:"wait,omitempty"` // for what, where there is nothing to do but that
+	Region  ID                `json:"region,omitempty" doc:"The region of this step"`
+	Set     map[string]string `json:"set,omitempty" doc:"The values that are set, by name"`
+	Restart bool              `json:"restart,omitempty" doc:"Its server is restarted"`
+	Wait    string            `json:"wait,omitempty" doc:"What the change waits for"`
 }
 
 // SettingsAnswer tells what was done, and how things were before.
 type SettingsAnswer struct {
-	Did     SettingsStep     `json:"did"`
-	Regions []ServerSettings `json:"regions"`
-	Left    []string         `json:"left"` // what is left to do, for people
+	Did     SettingsStep     `json:"did" doc:"The step that this call took; empty if none"`
+	Regions []ServerSettings `json:"regions" doc:"Every region's settings before that step"`
+	Left    []string         `json:"left" doc:"What is left to do, in words"`
 }
 
 // neededSettings are those of which a standby needs at least its primary's value.

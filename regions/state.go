@@ -111,26 +111,26 @@ const (
 
 // Durability is the mode with its reason.
 type Durability struct {
-	Mode  DurabilityMode `json:"mode"`
-	Why   string         `json:"why,omitempty"`
-	By    string         `json:"by,omitempty"`
-	Since time.Time      `json:"since"`
+	Mode  DurabilityMode `json:"mode" doc:"quorum: a standby confirms each write; degraded or async: none does"`
+	Why   string         `json:"why,omitempty" doc:"Why it is so"`
+	By    string         `json:"by,omitempty" doc:"Who decided it"`
+	Since time.Time      `json:"since" doc:"When this mode began"`
 }
 
 // Note is who did something, when and why.
 type Note struct {
-	By  string    `json:"by"`
-	Why string    `json:"why,omitempty"`
-	At  time.Time `json:"at"`
+	By  string    `json:"by" doc:"Who did it"`
+	Why string    `json:"why,omitempty" doc:"The reason given"`
+	At  time.Time `json:"at" doc:"When it was done"`
 }
 
 // Automatic is a failover that nobody asked for.
 type Automatic struct {
-	Epoch        uint64    `json:"epoch"`
-	From         ID        `json:"from"`
-	To           ID        `json:"to"`
-	At           time.Time `json:"at"`
-	Acknowledged *Note     `json:"acknowledged,omitempty"`
+	Epoch        uint64    `json:"epoch" doc:"The epoch that it began"`
+	From         ID        `json:"from" doc:"The old primary"`
+	To           ID        `json:"to" doc:"The new primary"`
+	At           time.Time `json:"at" doc:"When it happened"`
+	Acknowledged *Note     `json:"acknowledged,omitempty" doc:"Who acknowledged it"`
 }
 
 // OperationKind is how a primary gives way to another.
@@ -163,41 +163,41 @@ const (
 
 // Mark says that a step is done, and its share of the pause.
 type Mark struct {
-	Step   Step      `json:"step"`
-	At     time.Time `json:"at"`
-	TookMS float64   `json:"took_ms"`
-	Note   string    `json:"note,omitempty"`
+	Step   Step      `json:"step" doc:"The step's name"`
+	At     time.Time `json:"at" doc:"When it was done"`
+	TookMS float64   `json:"took_ms" doc:"How long it took, in milliseconds"`
+	Note   string    `json:"note,omitempty" doc:"More about it, in words"`
 }
 
 // Operation is a change of the primary under way.
 type Operation struct {
-	Kind  OperationKind `json:"kind"`
-	Epoch uint64        `json:"epoch"` // that it begins
-	From  ID            `json:"from"`
-	To    ID            `json:"to,omitempty"` // wanted; "" leaves it to the positions
+	Kind  OperationKind `json:"kind" doc:"failover, switchover or reinstate"`
+	Epoch uint64        `json:"epoch" doc:"The epoch that it begins"`
+	From  ID            `json:"from" doc:"The old primary"`
+	To    ID            `json:"to,omitempty" doc:"The region that was asked for; if none, log positions decide"`
 
-	By         string    `json:"by"`
-	Why        string    `json:"why"`
-	Automatic  bool      `json:"automatic,omitempty"`
-	AllowLoss  bool      `json:"allow_data_loss,omitempty"`
-	Overridden []Rule    `json:"overridden,omitempty"`
-	Evidence   []string  `json:"evidence,omitempty"`
-	Begun      time.Time `json:"begun"`
+	By         string    `json:"by" doc:"Who began it"`
+	Why        string    `json:"why" doc:"The reason given"`
+	Automatic  bool      `json:"automatic,omitempty" doc:"No operator asked for it"`
+	AllowLoss  bool      `json:"allow_data_loss,omitempty" doc:"It may lose acknowledged writes"`
+	Overridden []Rule    `json:"overridden,omitempty" doc:"The rules that it breaks by force"`
+	Evidence   []string  `json:"evidence,omitempty" doc:"The observations that led to it"`
+	Begun      time.Time `json:"begun" doc:"When it began"`
 
 	// Members are the regions that are detached and of whose positions the target has the greatest.
-	Members []ID `json:"members"`
+	Members []ID `json:"members" nullable:"true" doc:"The standbys to choose from; may be null, as after a restore"`
 	// Target, once committed, never changes within the epoch. Position is what it holds, Names are who confirms its writes.
-	Target   ID   `json:"target,omitempty"`
-	Position LSN  `json:"position,omitempty"`
-	Names    []ID `json:"names,omitempty"`
+	Target   ID   `json:"target,omitempty" doc:"The region that was chosen"`
+	Position LSN  `json:"position,omitempty" doc:"How far the target's log goes"`
+	Names    []ID `json:"names,omitempty" doc:"The standbys that will confirm its writes"`
 	// Restored says that the target's database was restored from a backup: see Restore.
-	Restored bool `json:"restored,omitempty"`
+	Restored bool `json:"restored,omitempty" doc:"The target's database came from a backup"`
 	// Floor is what a target must hold at least, since one was given up that held it; Abandoned are those.
-	Floor     LSN  `json:"floor,omitempty"`
-	Abandoned []ID `json:"abandoned,omitempty"`
+	Floor     LSN  `json:"floor,omitempty" doc:"The log position that a target must have reached"`
+	Abandoned []ID `json:"abandoned,omitempty" doc:"Earlier targets that were given up"`
 
-	Step  Step   `json:"step"`
-	Marks []Mark `json:"marks"`
+	Step  Step   `json:"step" doc:"The step that it has reached"`
+	Marks []Mark `json:"marks" doc:"The steps so far"`
 }
 
 // Decided tells whether a target is committed: from then on it goes forward only.
@@ -208,21 +208,21 @@ func (o *Operation) covered() bool { return o.Floor > 0 || o.Decided() && o.Kind
 
 // Entry is one event of the history.
 type Entry struct {
-	N          uint64    `json:"n"`
-	At         time.Time `json:"at"`
-	Event      string    `json:"event"` // "failover", "switchover", "drain", "sync-set", …
-	By         string    `json:"by"`
-	Why        string    `json:"why,omitempty"`
-	Epoch      uint64    `json:"epoch"`
-	Region     ID        `json:"region,omitempty"`
-	From       ID        `json:"from,omitempty"`
-	To         ID        `json:"to,omitempty"`
-	Automatic  bool      `json:"automatic,omitempty"`
-	Evidence   []string  `json:"evidence,omitempty"`
-	Overridden []Rule    `json:"overridden,omitempty"`
+	N          uint64    `json:"n" doc:"The entry's number"`
+	At         time.Time `json:"at" doc:"When it happened"`
+	Event      string    `json:"event" doc:"What happened, such as failover, switchover, drain or sync-set"`
+	By         string    `json:"by" doc:"Who did it"`
+	Why        string    `json:"why,omitempty" doc:"The reason given"`
+	Epoch      uint64    `json:"epoch" doc:"The epoch at that time"`
+	Region     ID        `json:"region,omitempty" doc:"The region that it is about"`
+	From       ID        `json:"from,omitempty" doc:"The old primary"`
+	To         ID        `json:"to,omitempty" doc:"The new primary"`
+	Automatic  bool      `json:"automatic,omitempty" doc:"No operator asked for it"`
+	Evidence   []string  `json:"evidence,omitempty" doc:"The observations that led to it"`
+	Overridden []Rule    `json:"overridden,omitempty" doc:"The rules that it broke by force"`
 	// PauseMS is for how long no write could be acknowledged, Steps what it was made of: the intent's share is what had passed before.
-	PauseMS float64 `json:"pause_ms,omitempty"`
-	Steps   []Mark  `json:"steps,omitempty"`
+	PauseMS float64 `json:"pause_ms,omitempty" doc:"Milliseconds in which no write was acknowledged"`
+	Steps   []Mark  `json:"steps,omitempty" doc:"The steps that it took"`
 }
 
 // Order is what commands to databases carry now, given by the control leader of a term.

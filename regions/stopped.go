@@ -9,9 +9,9 @@ import (
 
 // Stopped says that nobody can write.
 type Stopped struct {
-	Why  string  `json:"why"`
-	ForS float64 `json:"for_s"` // for about how long; 0: nobody knows
-	Next string  `json:"next"`  // what to do about it
+	Why  string  `json:"why" doc:"Why no write is taken"`
+	ForS float64 `json:"for_s" doc:"For about how many seconds; 0 if not known"`
+	Next string  `json:"next" doc:"What to do about it"`
 }
 
 // notable is for how long something must be wrong before people are told: a connection that breaks is there again in less.

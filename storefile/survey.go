@@ -103,25 +103,25 @@ var wording = []struct {
 
 // Finding is one thing that looks wrong, with the rows that have it.
 type Finding struct {
-	Kind Kind `json:"kind"`
+	Kind Kind `json:"kind" doc:"What was found, such as no-hours or duplicate-id"`
 	// Count is how many rows have it.
-	Count int `json:"count"`
+	Count int `json:"count" doc:"How many rows have it"`
 	// Text says what it is, with the count: "3 stores have no hours, …".
-	Text string `json:"text"`
+	Text string `json:"text" doc:"The finding in words"`
 	// Rows are the first few of them, in the order of the file.
-	Rows []FoundRow `json:"rows"`
+	Rows []FoundRow `json:"rows" doc:"The first few of those rows"`
 	// Remedy is a sentence that says what to do about it, without naming a flag or a parameter.
-	Remedy string `json:"remedy"`
+	Remedy string `json:"remedy" doc:"What to do about it"`
 }
 
 // FoundRow names a row of a Finding.
 type FoundRow struct {
-	Line int    `json:"line"`
-	ID   string `json:"id"`
+	Line int    `json:"line" doc:"The line where the row begins, from 1"`
+	ID   string `json:"id" doc:"The store's id"`
 	// First is the line of the first row with the same id, for a DuplicateID.
-	First int `json:"first_line,omitempty"`
+	First int `json:"first_line,omitempty" doc:"The line of the first row with the same id"`
 	// Given is the id in the file, where the store has another one.
-	Given string `json:"given_id,omitempty"`
+	Given string `json:"given_id,omitempty" doc:"The id in the file, where the store got another one"`
 }
 
 const maxFoundRows = 5
