@@ -34,7 +34,7 @@ regions/agent          . geo regions internal/durable internal/gauge internal/la
 regions/failover       . geo regions internal/peer
 insight                . geo
 edge                   . geo replication regions insight edge/client edge/console edge/forward storefile almanac \
-                       openinghours internal/peer internal/pki internal/span internal/memory
+                       openinghours internal/peer internal/pki internal/span internal/memory internal/textindex
 edge/forward           . regions replication internal/peer internal/pki internal/span
 edge/client            .
 edge/console           .
@@ -55,6 +55,7 @@ internal/node          . geo edge edge/forward internal/demo internal/durable in
 internal/peer          internal/pki internal/span | go.opentelemetry.io/otel
 internal/pki           internal/durable | std
 internal/span          | go.opentelemetry.io/otel go.opentelemetry.io/contrib
+internal/textindex     . geo | golang.org/x/text
 internal/plan          | go.yaml.in/yaml
 internal/planet        . geo replication regions edge/client internal/durable internal/launch internal/pki
 bench                  *
