@@ -63,8 +63,10 @@ type state struct {
 	// watched is since when changes are noted in the records, in milliseconds since 1970; set before the state is in service.
 	watched int64
 	details detailBlocks
-	stores  atomic.Int64 // that exist
-	queues  atomic.Int64 // of those, that have reported
+	stores  atomic.Int64               // that exist
+	queues  atomic.Int64               // of those, that have reported
+	words   atomic.Pointer[storeWords] // nil until the first text search
+	extras  extrasCache
 
 	// The rest belongs to the writer.
 	catalog   *Catalog
@@ -434,6 +436,9 @@ func (s *state) place(tx *geo.Tx, c *shortline.Change) error {
 	case shortline.StorePut:
 		ref, sl := s.own(c.Store.ID)
 		if s.putRecord(sl, c.Store, c.Rev, c.At.UnixMilli()) {
+			if words := s.words.Load(); words != nil {
+				words.Put(ref, c.Rev, c.Store)
+			}
 			return tx.Put(ref, geo.Point{Lat: c.Store.Lat, Lng: c.Store.Lng})
 		}
 	case shortline.StoreDeleted:

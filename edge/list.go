@@ -71,7 +71,7 @@ func (s *state) pick(q *listQuery) []*record {
 	return picked
 }
 
-// listText is a ListAnswer, written.
+// listText is a list of stores, written as JSON.
 type listText []byte
 
 func (t listText) appendTo(b []byte) []byte { return append(b, t...) }

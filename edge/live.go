@@ -92,6 +92,7 @@ type Elsewhere interface {
 type liveHub struct {
 	cfg       LiveConfig
 	catalog   *Catalog
+	details   *detailsCache
 	elsewhere Elsewhere
 	token     func() string // of what memory holds
 	region    string
@@ -128,7 +129,7 @@ func newLiveHub(s *Server, elsewhere Elsewhere, r prometheus.Registerer) *liveHu
 		cfg: s.cfg.Live, catalog: s.catalog, elsewhere: elsewhere, token: s.appliedToken, region: s.cfg.Region, now: s.now, log: s.log,
 		catchUp: func(t replication.Token) { _ = s.satisfy(context.Background(), t, true) },
 		wake:    make(chan struct{}, 1), ended: make(chan struct{}), topics: map[shortline.StoreID]*liveTopic{},
-		byAddress: map[netip.Addr]int{}, byKey: map[shortline.KeyID]int{},
+		byAddress: map[netip.Addr]int{}, byKey: map[shortline.KeyID]int{}, details: s.details,
 	}
 	h.shards = make([]*liveShard, max(2, runtime.GOMAXPROCS(0)))
 	for i := range h.shards {

@@ -17,6 +17,8 @@ type liveArea struct {
 	members []areaMember
 	dirty   bool // to be looked at anew
 	sent    bool
+	loading bool                // names are being loaded
+	loaded  []shortline.StoreID // whose names were loaded for the next snapshot, or could not be
 }
 
 type areaMember struct {
@@ -61,7 +63,7 @@ func (s *liveShard) refreshLocked(c *liveConn, b []byte) []byte {
 	a := c.extra.area
 	a.dirty = false
 	now := a.search(s.hub.catalog.current.Load())
-	if a.sent && slices.Equal(now, a.members) {
+	if a.sent && (slices.Equal(now, a.members) || s.awaitsNamesLocked(c, now)) {
 		return b
 	}
 	gone := map[shortline.StoreID]bool{}
@@ -105,7 +107,7 @@ func (c *liveConn) appendArea(b []byte) []byte {
 		b = strconv.AppendFloat(b, f.record.lat, 'f', -1, 64)
 		b = strconv.AppendFloat(append(b, `,"lng":`...), f.record.lng, 'f', -1, 64)
 		b = append(appendMilli(append(b, `,"distance_m":`...), float64(m.distance)), ',')
-		b = append(append(b, f.about...), '}')
+		b = c.hub.appendName(append(b, f.about...), m.id)
 	}
 	return c.appendPosition(append(b, ']'))
 }

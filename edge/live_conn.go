@@ -58,6 +58,7 @@ type liveConn struct {
 	key     shortline.KeyID
 	only    shortline.StoreID // the one store that it may follow; "": any
 	sse     bool
+	plain   bool // server-sent events have no names
 	outside bool // the client is told no loopback address
 
 	seen  atomic.Int64 // when something came last, in nanoseconds since 1970
@@ -271,7 +272,7 @@ func (c *liveConn) appendSnapshot(b []byte, ids []shortline.StoreID) []byte {
 		}
 		first = false
 		b = append(append(append(b, `{"id":"`...), id...), `",`...)
-		b = append(append(b, f.about...), '}')
+		b = c.hub.appendName(append(b, f.about...), id)
 	}
 	b = append(b, ']')
 	for i, id := range missing {

@@ -5,7 +5,7 @@ import "github.com/danielgtaylor/huma/v2"
 const aboutLive = "Messages are JSON text, both ways. Send `{\"op\":\"subscribe\",\"stores\":[\"…\"]}` (up to 200 ids a message) to follow stores, or " +
 	"`{\"op\":\"subscribe\",\"lat\":…,\"lng\":…,\"radius\":…,\"limit\":…}` to follow the nearest ones of a place, whichever they are: one place a connection, " +
 	"another one replaces it. `{\"op\":\"unsubscribe\"}` with `stores`, with `lat` and `lng`, or alone gives them, the place, or everything up. `{\"op\":\"ping\"}` is answered `{\"event\":\"pong\"}`.\n\n" +
-	"The answer to a subscription is `{\"event\":\"subscribed\",\"stores\":[…],\"token\":\"…\"}`, how they are now: `id`; `length` and `updated_at` of the last report, with `reported_wait_s` where that told a wait; " +
+	"The answer to a subscription is `{\"event\":\"subscribed\",\"stores\":[…],\"token\":\"…\"}`, how they are now: `id`, `name`; `length` and `updated_at` of the last report, with `reported_wait_s` where that told a wait; " +
 	"`wait_s`, `wait_low_s`, `wait_high_s` and `basis`, what to expect now; `open`, `opens_at`, `closes_at`. What is not known is null, and so are the waits of a store that is closed. Beside the stores there are " +
 	"`missing` with the ids of stores that do not exist (they are followed all the same, and may come), and for a place `area` and each store's `lat`, `lng`, `distance_m`. It comes again " +
 	"for the place whenever other stores are the nearest. Then comes `{\"event\":\"queue\",\"id\":\"…\",\"length\":7,\"wait_s\":315,…}` with the same members for each report, and when a wait has changed much because the report has aged, or the store opens or closes; and " +
@@ -39,5 +39,8 @@ func liveEventsParams() []*huma.Param {
 	return append(params,
 		&huma.Param{Name: "store", In: "query", Description: "A store's id; repeat it for several", Explode: ptr(true),
 			Schema: &huma.Schema{Type: huma.TypeArray, Items: &huma.Schema{Type: huma.TypeString}, MaxItems: ptr(maxStoresAtOnce)}},
+		&huma.Param{Name: "events", In: "query", Example: "message",
+			Description: "`message` sends events without names, so that `EventSource.onmessage` gets all of them",
+			Schema:      &huma.Schema{Type: huma.TypeString, Enum: []any{"named", "message"}, Default: "named"}},
 		&huma.Param{Name: "Last-Event-ID", In: "header", Description: "The id of the last event that came", Schema: &huma.Schema{Type: huma.TypeString}})
 }

@@ -83,7 +83,7 @@ func (s *Server) liveEvents(c echo.Context) error {
 	if err != nil {
 		return err
 	}
-	conn.sse = true
+	conn.sse, conn.plain = true, order.plain
 	h := c.Response().Header()
 	h.Set("Content-Type", "text/event-stream")
 	h.Set("Cache-Control", "no-store")
@@ -311,7 +311,7 @@ func (h *liveHub) enter(c *liveConn) {
 }
 
 // liveParameters are the parameters of GET /v1/live/sse.
-var liveParameters = []string{"store", "lat", "lng", "radius", "limit"}
+var liveParameters = []string{"store", "lat", "lng", "radius", "limit", "events"}
 
 // parseLiveQuery reads what an event stream is to follow.
 func parseLiveQuery(raw string) (liveOrder, error) {
@@ -329,6 +329,10 @@ func parseLiveQuery(raw string) (liveOrder, error) {
 			o.radius, err = parseRadius(value)
 		case "limit":
 			o.limit, err = parseWhole(name, value, 1, maxLimit)
+		case "events":
+			if o.plain = value == "message"; !o.plain && value != "named" {
+				err = malformed(name, "%q is neither named nor message", clip(value))
+			}
 		}
 		return err
 	})

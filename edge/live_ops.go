@@ -32,6 +32,7 @@ type liveOrder struct {
 	limit   int
 	token   replication.Token
 	hasMark bool
+	plain   bool // events=message
 }
 
 // parseLive reads a message of a client.
@@ -162,6 +163,12 @@ func (c *liveConn) follow(o *liveOrder) error {
 	if err := allowFollow(c.only, o); err != nil {
 		return err
 	}
+	named := o.ids
+	if o.area {
+		area := liveArea{at: o.at, radius: o.radius, limit: o.limit}
+		named = append(memberIDs(area.search(c.hub.catalog.current.Load())), o.ids...)
+	}
+	c.hub.loadNames(named)
 	if o.ids != nil {
 		if over := c.subscribe(o.ids); over > 0 {
 			return invalid("stores", "are %d more than the %d that one connection may follow", over, c.hub.cfg.Stores)

@@ -136,7 +136,7 @@ func (s *liveShard) emptyLocked(c *liveConn, arena []byte) (shared, _ []byte, fr
 			return frame.socket, arena, frames, false
 		}
 		if c.sse {
-			arena = appendEvent(arena, frame.text, s.hub.token())
+			arena = c.appendEvent(arena, frame.text)
 		} else {
 			arena = append(arena, frame.socket...)
 		}
@@ -204,7 +204,7 @@ func (c *liveConn) cleanLocked(i int) {
 // appendMessage writes one message in the form of the connection.
 func (c *liveConn) appendMessage(b []byte, text func([]byte) []byte) []byte {
 	if c.sse {
-		return appendEvent(b, text(nil), c.hub.token())
+		return c.appendEvent(b, text(nil))
 	}
 	const room = 10 // of the longest header
 	start := len(b)
@@ -217,14 +217,16 @@ func (c *liveConn) appendMessage(b []byte, text func([]byte) []byte) []byte {
 	return b[:start+n+length]
 }
 
-// appendEvent writes a message as a server-sent event, which is named as the message is.
-func appendEvent(b, text []byte, token string) []byte {
-	name, _, _ := bytes.Cut(text[len(`{"event":"`):], []byte(`"`))
-	b = append(append(b, "event: "...), name...)
-	if token != "" {
-		b = append(append(b, "\nid: "...), token...)
+// appendEvent writes a message as a server-sent event. An event without a name reaches EventSource.onmessage.
+func (c *liveConn) appendEvent(b, text []byte) []byte {
+	if !c.plain {
+		name, _, _ := bytes.Cut(text[len(`{"event":"`):], []byte(`"`))
+		b = append(append(append(b, "event: "...), name...), '\n')
 	}
-	b = append(append(b, "\ndata: "...), text...)
+	if token := c.hub.token(); token != "" {
+		b = append(append(append(b, "id: "...), token...), '\n')
+	}
+	b = append(append(b, "data: "...), text...)
 	return append(b, "\n\n"...)
 }
 

@@ -48,7 +48,7 @@ type liveEvent struct {
 }
 
 type liveStore struct {
-	ID        string
+	ID, Name  string
 	Length    *int
 	WaitS     *int       `json:"wait_s"`
 	WaitHighS *int       `json:"wait_high_s"`

@@ -32,6 +32,9 @@ func (s *Server) nearby(c echo.Context) error {
 		return err
 	}
 	s.cover(&pos)
+	if q.fields >= firstExtra {
+		s.fetchExtras(r.Context(), &pos, sc)
+	}
 	if q.fields&(fieldName|fieldAddress) != 0 {
 		s.fetchDetails(r.Context(), pos.state, sc)
 		s.coverDetails(r.Context(), &pos, sc)
@@ -60,6 +63,9 @@ func (s *Server) writeNearby(sc *scratch, q *nearbyQuery, pos position, now time
 			b = append(b, ',')
 		}
 		b = s.appendFound(b, &sc.found[i], q, now)
+		if q.fields >= firstExtra {
+			b = appendExtras(b, sc.extras[i], q.fields)
+		}
 	}
 	b = append(b, `],"region":"`...)
 	b = append(b, s.cfg.Region...)

@@ -64,6 +64,11 @@ type NearbyStore struct {
 	Queue     *NearbyQueue       `json:"queue,omitempty" doc:"null where nothing can be said of the line now: while the store is closed, where it never reported, or so long ago that it tells nothing"`
 	Last      *LastReport        `json:"last_report,omitempty" doc:"Only where queue is null and there is a report"`
 	Expected  *ExpectedQueue     `json:"expected,omitempty" doc:"Only with at=: the line then; null where nothing can be said, and where the store is closed then"`
+
+	Brand *string  `json:"brand,omitempty" nullable:"true" example:"Bean" doc:"Only if fields names it. May be empty; null while the database cannot be read"`
+	Tags  []string `json:"tags,omitempty" nullable:"true" example:"[\"wifi\"]" doc:"Only if fields names it. May be empty; null while the database cannot be read"`
+	Hours *string  `json:"hours,omitempty" nullable:"true" example:"Mo-Fr 07:00-19:00" doc:"In OpenStreetMap's opening_hours syntax. Only if fields names it. May be empty; null while the database cannot be read"`
+	Phone *string  `json:"phone,omitempty" nullable:"true" example:"+49 30 23125000" doc:"Only if fields names it. May be empty; null while the database cannot be read"`
 }
 
 // ExpectedQueue is what is expected of a line at the time asked for.
@@ -152,6 +157,9 @@ func newDocuments(version string, routes []route) (text, page []byte, err error)
 			nearby.Properties[name] = &huma.Schema{Description: nearby.Properties[name].Description,
 				OneOf: []*huma.Schema{{Ref: nearby.Properties[name].Ref}, {Type: "null"}}}
 		}
+	}
+	if match := registry.Map()["SearchStore"]; match != nil {
+		match.Properties["address"] = registry.Map()["NearbyStore"].Properties["address"]
 	}
 	for _, name := range []string{"Store", "StoreAnswer"} {
 		id := registry.Map()[name].Properties["id"]

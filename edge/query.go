@@ -35,6 +35,21 @@ type given struct {
 
 func (g given) has(name string) bool { return g.bits&(1<<slices.Index(g.known, name)) != 0 }
 
+// require refuses a query that lacks the parameter; what says what it is.
+func (g given) require(name, what string) error {
+	if g.has(name) {
+		return nil
+	}
+	return malformed(name, "is required: %s", what)
+}
+
+// place requires lat and lng, and checks the point that they were read into.
+func (g given) place(p geo.Point) error {
+	return joinFaults(g.require("lat", "the latitude in degrees, such as lat=40.7580"),
+		g.require("lng", "the longitude in degrees, such as lng=-73.9855"),
+		shortline.CheckCoordinates("lat", p.Lat, "lng", p.Lng))
+}
+
 // parameters calls set with every parameter of a raw query, in order, decoded. It refuses those that are not known, and
 // those that come again, save the one named many.
 func parameters(raw string, known []string, many string, set func(name, value string) error) (given, error) {
@@ -343,10 +358,12 @@ const (
 	fieldClosesAt
 	fieldQueue
 	fieldLast
-	allFields fieldMask = 1<<iota - 1
+	firstExtra                  // and the other extraNames
+	allFields  = firstExtra - 1 // of an answer without fields=
 )
 
-var fieldNames = []string{"id", "name", "lat", "lng", "distance_m", "address", "open", "opens_at", "closes_at", "queue", "last_report"}
+var fieldNames = append([]string{"id", "name", "lat", "lng", "distance_m", "address", "open", "opens_at", "closes_at",
+	"queue", "last_report"}, extraNames[:]...)
 
 func parseFields(value string) (fieldMask, error) {
 	var mask fieldMask

@@ -42,7 +42,7 @@ func FuzzParseNearby(f *testing.F) {
 		if !q.at.Valid() || math.Signbit(q.at.Lat) && q.at.Lat == 0 || math.Signbit(q.at.Lng) && q.at.Lng == 0 {
 			t.Errorf("%q is at %v", raw, q.at)
 		}
-		if !(q.radius > 0 && q.radius <= maxRadius) || q.limit < 1 || q.limit > maxLimit || q.maxWait < -1 || len(q.tags) > maxTagFilters || !(q.speed >= minSpeed && q.speed <= maxSpeed) || q.future.After(fuzzNow.Add(farthestAt)) || q.fields == 0 || q.fields > allFields {
+		if !(q.radius > 0 && q.radius <= maxRadius) || q.limit < 1 || q.limit > maxLimit || q.maxWait < -1 || len(q.tags) > maxTagFilters || !(q.speed >= minSpeed && q.speed <= maxSpeed) || q.future.After(fuzzNow.Add(farthestAt)) || q.fields == 0 || q.fields >= firstExtra<<len(extraNames) {
 			t.Errorf("%q is %+v", raw, q)
 		}
 		if slices.Contains(q.tags, "") || !utf8.ValidString(q.brand+strings.Join(q.tags, "")) {

@@ -24,6 +24,7 @@ func (s *Server) publicRoutes() []route {
 			description: "Stores in order of great-circle distance, ties by id: the same stores in the same order as if every store on Earth had been measured. Filters are applied while searching, so `limit` stores come back if there are that many.",
 			params:      nearbyParams(), answer: NearbyAnswer{}, token: true,
 			problems: []problemKind{kindMalformed, kindInvalid, kindUnauthorized, kindForbidden, kindTokenLost, kindNotReady, kindBehind, kindTimeout, kindStoreUnavailable}}},
+		s.searchRoute(),
 		{http.MethodGet, "/v1/stores", s.listStores, operation{
 			id: "listStores", tag: "Stores", summary: "All stores, in pages", params: listParams(),
 			description: "In the order of their ids. Each store that is there from the first page to the last comes exactly once, whatever others do meanwhile. " +
@@ -192,7 +193,8 @@ func nearbyParams() []*huma.Param {
 			Schema: &huma.Schema{Type: huma.TypeArray, Items: text(), MaxItems: ptr(maxTagFilters)}},
 		query("brand", "Only stores of this brand, upper or lower case", text()),
 		query("cursor", "The `next_cursor` of the page before, with the same place and filters", text()),
-		query("fields", "The members that stores shall have, separated by commas: `id,name,distance_m,queue`", text()),
+		query("fields", "The members that stores shall have, separated by commas: `id,name,distance_m,queue`. "+
+			"`brand`, `tags`, `hours` and `phone` come only if they are named here", text()),
 		consistencyParam(),
 		query("at", "A time within the next 14 days: `open` and `open_now` are of then, `sort` and `max_wait` go by the line that is expected then, and each store has it as `expected`", &huma.Schema{Type: huma.TypeString, Format: "date-time"}),
 		query("speed", "Metres a second, for `sort=fastest`", &huma.Schema{Type: huma.TypeNumber, Minimum: ptr(minSpeed), Maximum: ptr(float64(maxSpeed)), Default: defaultSpeed}),

@@ -29,6 +29,7 @@ type found struct {
 // scratch is what one nearby request needs while it is answered; it is used again by the next.
 type scratch struct {
 	found   []found
+	extras  []*extras // of found, if fields= names any
 	body    []byte
 	missing []shortline.StoreID
 }

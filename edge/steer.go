@@ -208,7 +208,7 @@ func (s *Server) steer(next echo.HandlerFunc) echo.HandlerFunc {
 // steerable tells whether a path is a read that any region can serve. Live updates are led by their own messages.
 func steerable(path string) bool {
 	switch path {
-	case "/v1/nearby", "/v1/stores", "/v1/stores/:id", "/v1/stores/:id/queue", "/v1/stores/:id/stats", "/v1/stores/:id/forecast", "/v1/accuracy", "/v1/heatmap", "/v1/map", "/v1/analytics/overview":
+	case "/v1/nearby", "/v1/search", "/v1/stores", "/v1/stores/:id", "/v1/stores/:id/queue", "/v1/stores/:id/stats", "/v1/stores/:id/forecast", "/v1/accuracy", "/v1/heatmap", "/v1/map", "/v1/analytics/overview":
 		return true
 	}
 	return false
