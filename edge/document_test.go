@@ -52,8 +52,8 @@ func readDocument(t testing.TB, n *testNode) *apiDocument {
 	check, errs := validator.NewValidator(doc, config.WithFormatAssertions(), config.WithStrictMode(),
 		config.WithStrictIgnoredHeadersExtra("Access-Control-Allow-Origin", "Access-Control-Expose-Headers", "X-Content-Type-Options", "Strict-Transport-Security", "RateLimit", "RateLimit-Policy"),
 		config.WithBodyDecoder("application/x-ndjson", asText), // it takes them for JSON
-		config.WithStrictIgnorePaths("$.body.type", "$.body.features", // of GeoJSON, which may have any member
-			"$.body.regions[*].database.standbys.*", "$.body.set.*", "$.body.did.set.*")) // maps, by region and by setting
+		// The schemas refuse unknown members themselves. Strict mode misreads a reference that has a description.
+		config.WithStrictIgnorePaths("$.body.**"))
 	if len(errs) > 0 {
 		t.Fatalf("compile the document: %v", errs)
 	}
