@@ -83,6 +83,7 @@ func (s *Store) once(caller, ctx context.Context, writes []replication.Write, re
 	}
 	defer conn.Release() // closes a connection that is not idle
 	c := commit{conn: conn.Conn(), results: make([]replication.Result, len(writes)), noLog: s.noLog.Load()}
+	c.floor = s.floors.inUse.Load()
 	defer func() {
 		if err != nil {
 			rollBack(ctx, c.conn)
@@ -137,6 +138,7 @@ type commit struct {
 	results []replication.Result
 	epoch   uint64
 	noLog   bool // see plain
+	floor   bool // it writes a floor; see sqlOwnFloor
 
 	since    time.Time // before it began
 	recalled bool      // the rows are from memory
@@ -171,6 +173,9 @@ func (c *commit) store(ctx context.Context) (replication.Token, error) {
 	}
 	if err := queue(&q); err != nil {
 		return replication.Token{}, err
+	}
+	if c.floor && len(c.b.Changes) > 0 {
+		q.Queue(sqlOwnFloor, lockEpoch)
 	}
 	at := writing
 	token := replication.Token{Epoch: c.epoch}

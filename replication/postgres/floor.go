@@ -19,10 +19,22 @@ import (
 //
 // The row that says so comes after all that it speaks of in the log, so a standby that shows the row shows that, too. What is true once stays true:
 // a promoted standby goes on above all numbers that its log has.
+//
+// A floor in a transaction of its own costs each write a second trip to the standbys. Two rules make that rare:
+//
+//   - A commit with number n writes the floor n+1 itself, if no holder of the lock has a smaller number. It looks after
+//     it got n, so the argument above holds. Whoever sees the row also sees that n has ended.
+//   - The horizon steps up from the floor over consecutive numbers whose changes are visible, since those have ended.
+//     This covers commits that overlap.
 const (
-	// sqlHorizon is where the feed ends, for a snapshot s.
-	sqlHorizon = `CASE WHEN pg_snapshot_xmin(s) = pg_snapshot_xmax(s) THEN pg_snapshot_xmin(s)
-		ELSE greatest(pg_snapshot_xmin(s), (SELECT below FROM floors ORDER BY below DESC LIMIT 1)) END`
+	sqlNewestFloor = "(SELECT below FROM floors ORDER BY below DESC LIMIT 1)"
+
+	// sqlHorizon is where the feed ends, for a snapshot s. It takes at most 32 steps from the floor.
+	sqlHorizon = `CASE WHEN pg_snapshot_xmin(s) = pg_snapshot_xmax(s) THEN pg_snapshot_xmin(s) ELSE coalesce((
+		SELECT (SELECT n::text::xid8
+			FROM generate_series(below::text::int8, below::text::int8 + 32) WITH ORDINALITY AS steps(n, step)
+			WHERE step > 32 OR (SELECT id FROM changes WHERE xid = n::text::xid8 LIMIT 1) IS NULL ORDER BY step LIMIT 1)
+		FROM ` + sqlNewestFloor + ` AS f WHERE below > pg_snapshot_xmin(s)), pg_snapshot_xmin(s)) END`
 
 	// isWriter is for a session a that writes for Shortline: it holds the lock $1 in this database, or waits for it.
 	isWriter = `a.pid IN (SELECT l.pid FROM pg_locks l WHERE l.locktype = 'advisory' AND l.objsubid = 1 AND l.classid = ($1::int8 >> 32)::oid
@@ -34,6 +46,11 @@ const (
 			FROM pg_stat_activity a WHERE ` + isWriter + `))::text::xid8 AS floor, horizon
 			FROM (SELECT pg_snapshot_xmax(s)::text::int8 AS xmax, ` + sqlHorizon + ` AS horizon FROM pg_current_snapshot() AS s) AS h) AS f
 		WHERE floor > horizon ON CONFLICT DO NOTHING`
+
+	// sqlOwnFloor is the last write of a commit. age counts back from the transaction's own number.
+	sqlOwnFloor = `INSERT INTO floors (below) SELECT (pg_current_xact_id()::text::int8 + 1)::text::xid8
+		WHERE NOT EXISTS (SELECT FROM pg_stat_get_activity(NULL) a WHERE age(a.backend_xid) > 0 AND ` + isWriter + `)
+		ON CONFLICT DO NOTHING`
 )
 
 const (
@@ -86,6 +103,7 @@ func (f *floor) looked(written bool, now time.Time) {
 type floors struct {
 	primary, standby floor
 	committed        atomic.Uint64 // the transaction that this node committed last
+	inUse            atomic.Bool   // the horizon of the last page stood on a floor, so commits write their own
 }
 
 // due returns the floor that is to be looked for now, or nil. A node that reads from a standby cares for its own commits

@@ -3,6 +3,7 @@ package postgres
 import (
 	"math/rand/v2"
 	"slices"
+	"strconv"
 	"testing"
 	"time"
 
@@ -54,6 +55,43 @@ func TestFloor(t *testing.T) {
 	check(t, s.Prune(deadline(t), s.cfg.Now(), s.cfg.Now()))
 	if got := head(t, s); got.Horizon <= later.XID {
 		t.Errorf("the horizon is %d after all has ended, want more than %d", got.Horizon, later.XID)
+	}
+}
+
+// Once a floor is in use, commits show without another transaction, also when they overlap. Head writes no floor.
+func TestCommitsCarryTheirFloor(t *testing.T) {
+	p := sharedServer(t)
+	s := openStore(t, Config{Write: p.DSN(owner, newDatabase(t, p))})
+	others(t, p)
+	start := replication.Cursor{XID: head(t, s).Horizon}
+	commitAll(t, s, put("a", "A"))
+	eventually(t, "a floor is in use", func() bool {
+		page(t, s, start)
+		return s.floors.inUse.Load()
+	})
+	if _, alone := commitAll(t, s, put("b", "B")); head(t, s).Horizon <= alone.XID {
+		t.Fatal("a commit waits for a floor")
+	}
+
+	var second replication.Token
+	eventually(t, "two commits have consecutive numbers", func() bool { // other tests draw numbers, too
+		first := begin(t, s)
+		defer first.release()
+		name := strconv.FormatUint(first.xid, 10)
+		_, second = commitAll(t, s, put("d", name))
+		if h := head(t, s); h.Horizon > first.xid {
+			t.Fatalf("the horizon is %d while transaction %d is open", h.Horizon, first.xid)
+		}
+		first.c.floor = true
+		first.commit(put("c", name))
+		return second.XID == first.xid+1
+	})
+	if head(t, s).Horizon <= second.XID {
+		t.Fatal("the second of two overlapping commits waits for a floor")
+	}
+	check(t, s.Prune(deadline(t), s.cfg.Now().Add(time.Hour), s.cfg.Now()))
+	if head(t, s).Horizon <= second.XID {
+		t.Error("pruning has moved the horizon back")
 	}
 }
 

@@ -53,6 +53,19 @@ var mutantsOfReads = []mutants.Mutant{
 		Tests: map[string]string{"TestFloor": "while transaction", "TestFeedMissesNothing": "faults, the first:"},
 	},
 	{
+		Name: "a commit's floor passes an earlier commit that is open",
+		Edits: []mutants.Edit{
+			edit("commit.go", "q.Queue(sqlOwnFloor,", `q.Queue(mutatedText(mutated, sqlOwnFloor, "> 0", "< 0"),`),
+		},
+		Tests: map[string]string{"TestCommitsCarryTheirFloor": "while transaction"},
+	},
+	{
+		Name: "the horizon steps over a number without visible changes",
+		Edits: []mutants.Edit{edit("read.go", `"read the head", s.plain(sqlHead),`,
+			`"read the head", mutatedText(mutated, s.plain(sqlHead), "xid = n", "xid >= n"),`)},
+		Tests: map[string]string{"TestCommitsCarryTheirFloor": "while transaction"},
+	},
+	{
 		Name:  "a floor is not looked for while changes wait",
 		Edits: []mutants.Edit{edit("floor.go", "urgent || row.waiting ||", "urgent || row.waiting && !mutated ||")},
 		Tests: map[string]string{"TestFloorForAnHour": "writes are held up"},

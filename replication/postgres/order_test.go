@@ -21,9 +21,10 @@ import (
 // early is a transaction that has its number, and what it writes comes later.
 type early struct {
 	*testing.T
-	conn *pgx.Conn
-	c    commit
-	xid  uint64
+	release func()
+	conn    *pgx.Conn
+	c       commit
+	xid     uint64
 }
 
 func begin(t *testing.T, s *Store) *early {
@@ -31,7 +32,7 @@ func begin(t *testing.T, s *Store) *early {
 	conn, err := s.writes.Acquire(deadline(t))
 	check(t, err)
 	t.Cleanup(conn.Release)
-	e := &early{T: t, conn: conn.Conn(), c: commit{conn: conn.Conn()}}
+	e := &early{T: t, release: conn.Release, conn: conn.Conn(), c: commit{conn: conn.Conn()}}
 	exec(t, e.conn, sqlBegin)
 	exec(t, e.conn, sqlLockEpoch, lockEpoch)
 	check(t, e.conn.QueryRow(deadline(t), "SELECT pg_current_xact_id()").Scan(&e.xid))

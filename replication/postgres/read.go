@@ -313,6 +313,7 @@ func (s *Store) page(ctx context.Context, after replication.Cursor, limit int) (
 	if err != nil {
 		return replication.Page{}, nil, err
 	}
+	s.floors.inUse.Store(head.Horizon > head.oldest)
 	return page, head, nil
 }
 

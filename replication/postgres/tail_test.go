@@ -63,6 +63,10 @@ func (h *hand) transaction() (err error) {
 		do(sqlHand, h.store, id+1, length)
 		do(after)
 	}
+	if h.rng.IntN(2) == 0 {
+		do("SET LOCAL search_path = " + schema)
+		do(sqlOwnFloor, lockEpoch)
+	}
 	time.Sleep(time.Duration(h.rng.IntN(3000)) * time.Microsecond)
 	do(end)
 	if err == nil {
