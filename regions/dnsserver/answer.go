@@ -157,7 +157,7 @@ func (s *Server) resolve(q dns.Question, name string, subnet netip.Prefix, from 
 		}
 	case dns.TypeNS:
 		if apex {
-			s.addNS(v, header(dns.TypeNS), res)
+			s.addNS(v, header(dns.TypeNS), from, res)
 		}
 	case dns.TypeCAA:
 		if apex {
@@ -168,7 +168,7 @@ func (s *Server) resolve(q dns.Question, name string, subnet netip.Prefix, from 
 	case dns.TypeA, dns.TypeAAAA:
 		addrs := nsAddrs(ns)
 		if addrs == nil {
-			if addrs = placeAddrs(place, key(subnet, from)); len(addrs) == 0 {
+			if addrs = placeAddrs(place, key(subnet, from), from); len(addrs) == 0 {
 				res.Rcode = dns.RcodeServerFailure // better asked again than remembered
 				res.Authoritative = false
 				return "no_address"
@@ -176,7 +176,7 @@ func (s *Server) resolve(q dns.Question, name string, subnet netip.Prefix, from 
 		}
 		res.Answer = appendAddrs(res.Answer, header(q.Qtype), addrs)
 	case dns.TypeHTTPS:
-		if rr := https(header(dns.TypeHTTPS), place, key(subnet, from)); rr != nil && ns == nil {
+		if rr := https(header(dns.TypeHTTPS), place, key(subnet, from), from); rr != nil && ns == nil {
 			res.Answer = append(res.Answer, rr)
 		}
 	}
@@ -220,7 +220,7 @@ func (s *Server) choose(v *regions.View, subnet netip.Prefix, from netip.Addr) (
 	}
 	var room [8]regions.Choice
 	for _, c := range v.Route(regions.Client{Point: point, Key: key(subnet, from)}, room[:0]).Choices {
-		if hasAddrs(c.Place) {
+		if hasAddrs(c.Place, from) {
 			return c.Place, scope
 		}
 	}
@@ -249,9 +249,13 @@ func (s *Server) tellScope(res *dns.Msg, subnet netip.Prefix, scope int) {
 		SourceScope: uint8(scope), Address: subnet.Addr().AsSlice()})
 }
 
-func hasAddrs(p *regions.Place) bool {
+// reaches tells whether a node's address is of use to the resolver. Loopback would lead an outsider to itself.
+func reaches(from, node netip.Addr) bool { return !node.IsLoopback() || from.IsLoopback() }
+
+func hasAddrs(p *regions.Place, from netip.Addr) bool {
+	usable := func(a netip.Addr) bool { return reaches(from, a) }
 	for i := range p.Nodes {
-		if n := &p.Nodes[i]; n.Alive && len(n.Addrs) > 0 {
+		if n := &p.Nodes[i]; n.Alive && slices.ContainsFunc(n.Addrs, usable) {
 			return true
 		}
 	}
@@ -260,7 +264,7 @@ func hasAddrs(p *regions.Place) bool {
 
 // placeAddrs are the addresses of the nodes that are ready, or else of those alive, beginning with another node for each client. An
 // address that nodes share, such as that of a balancer before them, is there once.
-func placeAddrs(p *regions.Place, key uint64) []netip.Addr {
+func placeAddrs(p *regions.Place, key uint64, from netip.Addr) []netip.Addr {
 	if p == nil {
 		return nil
 	}
@@ -273,7 +277,7 @@ func placeAddrs(p *regions.Place, key uint64) []netip.Addr {
 				continue
 			}
 			for _, a := range node.Addrs {
-				if !slices.Contains(out, a) {
+				if reaches(from, a) && !slices.Contains(out, a) {
 					out = append(out, a)
 				}
 			}
@@ -304,7 +308,7 @@ func appendAddrs(rrs []dns.RR, header dns.RR_Header, addrs []netip.Addr) []dns.R
 }
 
 // https tells browsers of the port and the addresses at once; nil where the region is not reached by HTTPS.
-func https(header dns.RR_Header, p *regions.Place, key uint64) dns.RR {
+func https(header dns.RR_Header, p *regions.Place, key uint64, from netip.Addr) dns.RR {
 	if p == nil {
 		return nil
 	}
@@ -319,7 +323,7 @@ func https(header dns.RR_Header, p *regions.Place, key uint64) dns.RR {
 			rr.Value = append(rr.Value, &dns.SVCBPort{Port: uint16(n)})
 		}
 		var v4, v6 []net.IP
-		for _, a := range placeAddrs(p, key) {
+		for _, a := range placeAddrs(p, key, from) {
 			if a.Is4() && len(v4) < maxAddrs {
 				v4 = append(v4, a.AsSlice())
 			} else if a.Is6() && len(v6) < maxAddrs {
@@ -344,7 +348,7 @@ func (s *Server) soa(v *regions.View) *dns.SOA {
 }
 
 // addNS adds the zone's name servers, with the addresses of those inside.
-func (s *Server) addNS(v *regions.View, header dns.RR_Header, res *dns.Msg) {
+func (s *Server) addNS(v *regions.View, header dns.RR_Header, from netip.Addr, res *dns.Msg) {
 	header.Ttl = 3600
 	for i := range s.ns {
 		ns := &s.ns[i]
@@ -354,7 +358,7 @@ func (s *Server) addNS(v *regions.View, header dns.RR_Header, res *dns.Msg) {
 		}
 		addrs := ns.addrs
 		if len(addrs) == 0 {
-			addrs = placeAddrs(v.Place(v.Region), 0)
+			addrs = placeAddrs(v.Place(v.Region), 0, from)
 		}
 		for _, kind := range []uint16{dns.TypeA, dns.TypeAAAA} {
 			glue := appendAddrs(nil, dns.RR_Header{Name: ns.name, Rrtype: kind, Class: dns.ClassINET, Ttl: s.ttl}, addrs)

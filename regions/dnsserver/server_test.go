@@ -591,3 +591,25 @@ func benchmarkLoopback(b *testing.B, listen string) {
 		b.Errorf("%d of %d queries got no answer, or a wrong one", n, b.N)
 	}
 }
+
+func TestOutsidersGetNoLoopbackAddress(t *testing.T) {
+	const zone, london = "stores.example.org.", "20.10.0.1"
+	r := newRig(t, func(c *Config) { c.Nameservers = nil })
+	r.set(nil, func(n *regions.Node) {
+		if n.Region == "eu-west" {
+			n.Addrs = []netip.Addr{netip.MustParseAddr("127.0.0.1")}
+		}
+	})
+	if got := regionOf(t, r.ask(t, question(zone, dns.TypeA), london, false)); got != "us-east" {
+		t.Errorf("London is sent to %q, want the next region", got)
+	}
+	for _, q := range []*dns.Msg{
+		question("eu-west."+zone, dns.TypeA), question("eu-west."+zone, dns.TypeHTTPS), question(zone, dns.TypeNS),
+	} {
+		for from, want := range map[string]bool{london: false, "127.0.0.1": true} {
+			if res := r.ask(t, q, from, false).String(); strings.Contains(res, "127.0.0.1") != want {
+				t.Errorf("%s is told:\n%s", from, res)
+			}
+		}
+	}
+}
