@@ -40,9 +40,11 @@ func (r *reads) prepare(ctx context.Context, db *sql.DB) error {
 		{&r.rows, row + "s.deleted = 0 AND s.id IN (SELECT value FROM json_each(?))"},
 		{&r.keys, "SELECT id, rev, hash, body FROM keys ORDER BY id"},
 		// The control row stands beside every change, so that both are of one state; it is there also without changes.
+		// With a bare parameter as its LIMIT, SQLite would compile the statement again for every poll.
 		{&r.changes, `SELECT c.epoch, c.last_xid, c.pruned_xid, c.pruned_id,
 			ch.xid, ch.id, ch.epoch, ch.kind, ch.rev, ch.at, ch.subject, ch.length, ch.updated_at, ch.queue_rev, ch.hash, ch.body, ch.learned_s, ch.notes
-			FROM control c LEFT JOIN (SELECT * FROM changes WHERE (xid, id) > (?, ?) ORDER BY xid, id LIMIT ?) ch ORDER BY ch.xid, ch.id`},
+			FROM control c LEFT JOIN (SELECT * FROM changes WHERE (xid, id) > (?, ?) ORDER BY xid, id LIMIT ? + 0) ch
+			ORDER BY ch.xid, ch.id`},
 		{&r.rollups, `WITH s(no) AS (SELECT no FROM stores WHERE id = ?)
 			SELECT hour, samples, sum, sumsq, min, max FROM rollups WHERE store = (SELECT no FROM s) AND hour >= ?2 AND hour < ?3
 			UNION ALL
