@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"sync"
@@ -18,6 +19,9 @@ const (
 	heldRate    = 200 // writes a second
 	heldWriters = 10
 	heldSample  = 10 // one write in so many is followed to every node
+
+	heldTurn = 4 * time.Second
+	heldWake = 200 * time.Millisecond // writes at the start of a turn meet an idle planet and are not followed
 )
 
 // heldResult is a steady load, with or without a transaction that stays open in another database.
@@ -28,12 +32,38 @@ type heldResult struct {
 	visible []time.Duration // from sending a write until every node has answered with it
 }
 
-// measureHeld compares three regions with and without such a transaction. The time without lies before and after.
+// measureHeld compares two planets, one of them with such a transaction. They get the load in short turns: the p99 of
+// a shared machine drifts by half from one minute to the next, and the drift must hit both.
 func (b *bench) measureHeld(ctx context.Context) error {
 	if err := planet.Available(); err != nil {
 		b.say("held: skipped: %v", err)
 		return nil
 	}
+	return b.withHeldLoad(ctx, func(_ *planet.Planet, free *heldLoad) error {
+		return b.withHeldLoad(ctx, func(p *planet.Planet, held *heldLoad) error {
+			b.say("held: a transaction stays open for %v of load", b.heldTime)
+			primary := p.Region(p.Primary()).Postgres
+			release, err := primary.Hold(ctx, planet.Superuser, "CREATE TABLE nightly AS SELECT 1")
+			if err != nil {
+				return err
+			}
+			defer release()
+			for err == nil && b.held.took < b.heldTime {
+				err = errors.Join(held.turn(ctx, heldTurn, &b.held), free.turn(ctx, heldTurn/2, &b.free))
+			}
+			return err
+		})
+	})
+}
+
+// heldLoad writes to all nodes of a planet.
+type heldLoad struct {
+	writers [heldWriters][]*client.Client
+	rounds  int // writes of each writer so far
+}
+
+// withHeldLoad runs fn on a planet that has stores and is warm.
+func (b *bench) withHeldLoad(ctx context.Context, fn func(*planet.Planet, *heldLoad) error) error {
 	return b.withPlanet(ctx, planet.Options{}, func(p *planet.Planet) error {
 		few, err := newDataset(fewStores)
 		if err != nil {
@@ -42,60 +72,52 @@ func (b *bench) measureHeld(ctx context.Context) error {
 		if err := putFew(ctx, p, few); err != nil {
 			return err
 		}
-		if err := new(heldResult).load(ctx, p, 5*time.Second); err != nil { // connections and plans are made
+		var l heldLoad
+		for w := range l.writers {
+			if l.writers[w], err = sessionAtAll(p); err != nil {
+				return err
+			}
+		}
+		if err := l.turn(ctx, heldTurn, new(heldResult)); err != nil {
 			return err
 		}
-		if err := b.free.load(ctx, p, b.heldTime/5); err != nil {
-			return err
-		}
-		b.say("held: a transaction stays open for %v", b.heldTime)
-		release, err := p.Region(p.Primary()).Postgres.Hold(ctx, planet.Superuser, "CREATE TABLE nightly AS SELECT 1")
-		if err != nil {
-			return err
-		}
-		err = b.held.load(ctx, p, b.heldTime)
-		release()
-		if err != nil {
-			return err
-		}
-		return b.free.load(ctx, p, b.heldTime/5)
+		return fn(p, &l)
 	})
 }
 
-// load writes to all nodes for a time, and adds what it measured to r.
-func (r *heldResult) load(ctx context.Context, p *planet.Planet, length time.Duration) error {
-	const every = time.Second * heldWriters / heldRate
+// turn writes for a time, and adds what it measured to r.
+func (l *heldLoad) turn(ctx context.Context, length time.Duration, r *heldResult) error {
+	const every = time.Second / heldRate
 	began, before := time.Now(), usageNow()
+	first, rounds := l.rounds, int(length/every)/heldWriters
+	l.rounds += rounds
 	var mu sync.Mutex // guards r
 	g, ctx := errgroup.WithContext(ctx)
-	for w := range heldWriters {
+	for w, nodes := range l.writers {
 		g.Go(func() error {
-			nodes, err := sessionAtAll(p)
-			if err != nil {
-				return err
-			}
-			for i := 0; time.Since(began) < length; i++ {
-				n := i*heldWriters + w // no two writers share a store
-				time.Sleep(time.Until(began.Add(time.Duration(n) * every / heldWriters)))
-				update, sent := shortline.QueueUpdate{ID: storeID(n % fewStores), Length: &i}, time.Now()
+			for i := first; i < first+rounds; i++ {
+				n, people := i*heldWriters+w, i%997 // no two writers share a store
+				due := time.Duration(n-first*heldWriters) * every
+				time.Sleep(time.Until(began.Add(due)))
+				update, sent := shortline.QueueUpdate{ID: storeID(n % fewStores), Length: &people}, time.Now()
 				if _, err := nodes[n%len(nodes)].SetQueue(ctx, update, client.WriteOptions{}); err != nil {
 					return err
 				}
-				var took []time.Duration
-				if (i+w)%heldSample == 0 {
-					if err := shownByAll(ctx, nodes, update.ID, i); err != nil {
-						return err
-					}
-					took = append(took, time.Since(sent))
+				if (i+w)%heldSample != 0 || due < heldWake {
+					continue
+				}
+				if err := shownByAll(ctx, nodes, update.ID, people); err != nil {
+					return err
 				}
 				mu.Lock()
-				r.writes, r.visible = r.writes+1, append(r.visible, took...)
+				r.visible = append(r.visible, time.Since(sent))
 				mu.Unlock()
 			}
 			return nil
 		})
 	}
 	err := g.Wait()
+	r.writes += rounds * heldWriters
 	r.took, r.cpu = r.took+time.Since(began), r.cpu+usageNow().busy-before.busy
 	return err
 }
@@ -109,6 +131,7 @@ func (b *bench) writeHeld(w io.Writer) {
 	p.line("Three regions with two nodes each take %d writes a second. One write in %d is then read at every node",
 		heldRate, heldSample)
 	p.text("with its token; an older answer ends the run. Visible: from sending until the last node has answered.")
+	p.text("Each row is a planet of its own. They take turns of a few seconds.")
 	p.head("transaction", "for", "writes a second", "visible p50 (p99)", "CPU of the machine for a write")
 	row := func(name string, r *heldResult) {
 		p.row(name, r.took.Round(time.Second).String(), fmt.Sprintf("%.0f", float64(r.writes)/r.took.Seconds()),

@@ -69,7 +69,19 @@ func (b *bench) withPlanet(ctx context.Context, o planet.Options, fn func(*plane
 		return err
 	}
 	defer func() { err = errors.Join(err, p.Stop()) }()
-	return fn(p)
+	if err := fn(p); err != nil {
+		return err
+	}
+	// Stop would kill the databases. Their CPU time would then never reach this process, and count as that of others.
+	var nodes errgroup.Group
+	for _, n := range p.Nodes() {
+		nodes.Go(n.Stop)
+	}
+	err = nodes.Wait()
+	for _, r := range p.Regions() {
+		err = errors.Join(err, r.Postgres.Stop())
+	}
+	return err
 }
 
 const (

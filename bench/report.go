@@ -57,6 +57,8 @@ func (b *bench) writeRun(w io.Writer) {
 	stores := b.stores
 	if slices.Equal(b.parts, []string{"tills"}) {
 		stores = b.tills
+	} else if slices.Equal(b.parts, []string{"held"}) {
+		stores = fewStores
 	}
 	p.text("Command: `%s` (%s stores, took %s).", b.command, thousands(stores), time.Since(b.began).Round(time.Second))
 	p.text("Machine: %s.", strings.Join(b.machine.lines, "; "))

@@ -21,9 +21,9 @@ const searchEvery = time.Millisecond
 
 // tillResults compare the searches at one node before, beside and after the tills.
 type tillResults struct {
-	keysTook            time.Duration
-	before, with, after searchTurn
-	tally               tillTally
+	keysTook                     time.Duration
+	before, control, with, after searchTurn
+	tally                        tillTally
 }
 
 type searchTurn struct {
@@ -44,42 +44,62 @@ func (b *bench) measureTills(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	data, stores, keys := filepath.Join(dir, "data"), filepath.Join(dir, "stores.csv"), filepath.Join(dir, "keys.csv")
-	node, api, err := serveProgram(ctx,
-		exec.Command(program, "serve", "--data", data, "--listen", "127.0.0.1:0", "--admin-listen", "127.0.0.1:0"))
-	if err != nil {
+	stores := filepath.Join(dir, "stores.csv")
+	if err := shops.writeCSV(stores); err != nil {
 		return err
 	}
-	defer node.stop()
+	b.tilled = new(tillResults)
+	var nodes [2]tillNode
+	for i := range nodes {
+		data := filepath.Join(dir, fmt.Sprint("data-", i))
+		node, api, err := serveProgram(ctx,
+			exec.Command(program, "serve", "--data", data, "--listen", "127.0.0.1:0", "--admin-listen", "127.0.0.1:0"))
+		if err != nil {
+			return err
+		}
+		defer node.stop()
+		nodes[i] = tillNode{process: node, api: api[0], data: data, keys: data + "-keys.csv"}
+		if err := b.fillTillNode(ctx, nodes[i], program, stores); err != nil {
+			return err
+		}
+	}
+	client := &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: maxPaced, DisableCompression: true}}
+	s := &searcher{pid: nodes[0].PID, api: nodes[0].api, questions: shops.near(2000), client: client}
+	return b.tillTurns(ctx, s, nodes[0], nodes[1])
+}
+
+// tillNode is a node with its data folder and the file of its till keys.
+type tillNode struct {
+	*process
+	api, data, keys string
+}
+
+// fillTillNode imports the stores and gives each a key and a queue, so that answers are alike in all turns.
+func (b *bench) fillTillNode(ctx context.Context, n tillNode, program, stores string) error {
 	command := func(stdin string, args ...string) error {
 		cmd := exec.CommandContext(ctx, program, args...)
-		cmd.Env, cmd.Stdin = []string{"SHORTLINE_DATA=" + data, "SHORTLINE_SERVER=" + api[0]}, strings.NewReader(stdin)
+		cmd.Env, cmd.Stdin = []string{"SHORTLINE_DATA=" + n.data, "SHORTLINE_SERVER=" + n.api}, strings.NewReader(stdin)
 		if out, err := cmd.CombinedOutput(); err != nil {
 			return fmt.Errorf("shortline %s: %w\n%s", args[0], err, out)
 		}
 		return nil
 	}
-	var first strings.Builder // every store has a queue from the start, so that answers are alike in all turns
+	var first strings.Builder
 	for i := range b.tills {
 		fmt.Fprintln(&first, storeID(i), 0)
 	}
-	err = errors.Join(shops.writeCSV(stores), command("", "import", stores),
-		command(first.String(), "queue", "report", "-"))
-	if err != nil {
+	if err := errors.Join(command("", "import", stores), command(first.String(), "queue", "report", "-")); err != nil {
 		return err
 	}
 	began := time.Now()
-	if err := command("", "keys", "create", "--each-store", "--out", keys); err != nil {
-		return err
-	}
-	b.tilled = &tillResults{keysTook: time.Since(began)}
-	return b.tillTurns(ctx, &searcher{pid: node.PID, api: api[0], questions: shops.near(2000),
-		client: &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: maxPaced, DisableCompression: true}}}, keys)
+	err := command("", "keys", "create", "--each-store", "--out", n.keys)
+	b.tilled.keysTook = time.Since(began)
+	return err
 }
 
-// tillTurns searches for half a period, a whole one beside the tills, and another half without them. With the
-// default period the tills' turn also has the node's hourly work: it notes each key's use, and tries to learn habits.
-func (b *bench) tillTurns(ctx context.Context, s *searcher, keys string) (err error) {
+// tillTurns searches for half a period without tills, a whole one with the tills at each node, and another half without
+// them. The turn with the tills at the neighbour is the control: it shows what sharing the machine's cores costs.
+func (b *bench) tillTurns(ctx context.Context, s *searcher, own, neighbour tillNode) (err error) {
 	r := b.tilled
 	warmUp := time.Duration(len(s.questions)) * searchEvery // it fills the details cache, and lets the node settle
 	measure := func(name string, d time.Duration) (searchTurn, error) {
@@ -89,18 +109,26 @@ func (b *bench) tillTurns(ctx context.Context, s *searcher, keys string) (err er
 		}
 		return s.turn(ctx, d)
 	}
+	withTills := func(name string, n tillNode) (searchTurn, error) {
+		tills, err := startWorker(ctx, nil, "tills", "-api", n.api, "-keys", n.keys, "-period", b.tillPeriod.String())
+		if err != nil {
+			return searchTurn{}, err
+		}
+		defer tills.stop()
+		turn, err := measure(name, b.tillPeriod)
+		return turn, errors.Join(err, tills.ask("end", &r.tally))
+	}
 	if r.before, err = measure("before they connect", b.tillPeriod/2); err != nil {
 		return err
 	}
-	tills, err := startWorker(ctx, nil, "tills", "-api", s.api, "-keys", keys, "-period", b.tillPeriod.String())
-	if err != nil {
+	// A node tries to learn habits in its second minute. That work is part of neither turn with tills.
+	if err := pause(ctx, b.tillPeriod*3/2); err != nil {
 		return err
 	}
-	if r.with, err = measure("beside them", b.tillPeriod); err == nil {
-		err = tills.ask("end", &r.tally)
+	if r.control, err = withTills("while they report to another node", neighbour); err != nil {
+		return err
 	}
-	tills.stop()
-	if err != nil {
+	if r.with, err = withTills("while they report to this node", own); err != nil {
 		return err
 	}
 	r.after, err = measure("after they left", b.tillPeriod/2)
@@ -177,12 +205,15 @@ func (b *bench) writeTills(w io.Writer) {
 			fmt.Sprintf("%.2f", t.cpu), t.memory)
 	}
 	row("before the tills", r.before)
+	row("the tills at another node of this machine", r.control)
 	row("with the tills", r.with)
 	row("after the tills", r.after)
 	p.line("")
 	p.text("p99 with tills ÷ without: **%.2f**. For the noise, after ÷ before: %.2f.",
 		ratio(quantile(r.with.took, 0.99), quantile(slices.Concat(r.before.took, r.after.took), 0.99)),
 		ratio(quantile(r.after.took, 0.99), quantile(r.before.took, 0.99)))
+	p.text("p99 with the tills at this node ÷ at the other one: **%.2f**.",
+		ratio(quantile(r.with.took, 0.99), quantile(r.control.took, 0.99)))
 	p.text("All %s reports were taken (p99 %s). Every till saw its last report come back live.",
 		thousands(r.tally.Reports), millis(r.tally.P99))
 }
