@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"os"
 	"testing"
 	"time"
 
@@ -105,4 +106,48 @@ func BenchmarkPrune(b *testing.B) {
 	b.StopTimer()
 	b.ReportMetric(float64(committed-before)/float64(b.N), "committed-wal-B/op")
 	b.ReportMetric(float64(position()-committed)/float64(b.N), "wal-B/op")
+}
+
+// BenchmarkPoll gives the server's CPU time for a poll that finds one change. The statement of the first release, the
+// usual one and the one that looks at floors take turns on one connection. It needs Linux.
+func BenchmarkPoll(b *testing.B) {
+	const released = `WITH h AS MATERIALIZED (SELECT epoch, pruned_xid, pruned_id, pg_snapshot_xmin(s) AS xmin,
+		pg_snapshot_xmax(s) AS xmax, ` + sqlBound + ` AS lsn,
+		(extract(epoch FROM pg_postmaster_start_time()) * 1000000)::int8 AS server
+		FROM control, pg_current_snapshot() AS s WHERE one)
+		SELECT h.*, ch.* FROM h LEFT JOIN (SELECT xid, id, epoch, kind, rev, committed_at, subject, length, observed_at,
+		queue_rev, hash, body, learned_s FROM changes
+		WHERE (xid, id) > ($1, $2) AND xid < pg_snapshot_xmin(pg_current_snapshot())
+		ORDER BY xid, id LIMIT $3) ch ON true ORDER BY ch.xid, ch.id`
+	p := startServer(b, planet.PostgresConfig{Name: "bench"})
+	s := openStore(b, Config{Write: p.DSN(owner, newDatabase(b, p))})
+	commitAll(b, s, put("a", "A"))
+	_, last := commitAll(b, s, length("a", 3))
+	conn, err := s.reads.Acquire(b.Context())
+	check(b, err)
+	defer conn.Release()
+	cpu := func() (ns float64) {
+		text, err := os.ReadFile(fmt.Sprintf("/proc/%d/schedstat", conn.Conn().PgConn().PID()))
+		if err != nil {
+			b.Skip(err)
+		}
+		_, err = fmt.Sscan(string(text), &ns)
+		check(b, err)
+		return ns
+	}
+	const turn = 100
+	spent := map[string]float64{}
+	for b.Loop() {
+		for name, sql := range map[string]string{"released": released, "usual": sqlUsualPage, "floors": sqlPage} {
+			before := cpu()
+			for range turn {
+				_, err := conn.Exec(b.Context(), sql, last.XID, 0, 1000)
+				check(b, err)
+			}
+			spent[name] += cpu() - before
+		}
+	}
+	for name, ns := range spent {
+		b.ReportMetric(ns/1000/turn/float64(b.N), name+"-µs")
+	}
 }

@@ -29,12 +29,12 @@ import (
 const (
 	sqlNewestFloor = "(SELECT below FROM floors ORDER BY below DESC LIMIT 1)"
 
-	// sqlHorizon is where the feed ends, for a snapshot s. It takes at most 32 steps from the floor.
-	sqlHorizon = `CASE WHEN pg_snapshot_xmin(s) = pg_snapshot_xmax(s) THEN pg_snapshot_xmin(s) ELSE coalesce((
+	// sqlHorizon is where the feed ends. It takes at most 32 steps from the floor.
+	sqlHorizon = `CASE WHEN ` + sqlXMin + ` = ` + sqlXMax + ` THEN ` + sqlXMin + ` ELSE coalesce((
 		SELECT (SELECT n::text::xid8
 			FROM generate_series(below::text::int8, below::text::int8 + 32) WITH ORDINALITY AS steps(n, step)
 			WHERE step > 32 OR (SELECT id FROM changes WHERE xid = n::text::xid8 LIMIT 1) IS NULL ORDER BY step LIMIT 1)
-		FROM ` + sqlNewestFloor + ` AS f WHERE below > pg_snapshot_xmin(s)), pg_snapshot_xmin(s)) END`
+		FROM ` + sqlNewestFloor + ` AS f WHERE below > ` + sqlXMin + `), ` + sqlXMin + `) END`
 
 	// isWriter is for a session a that writes for Shortline: it holds the lock $1 in this database, or waits for it.
 	isWriter = `a.pid IN (SELECT l.pid FROM pg_locks l WHERE l.locktype = 'advisory' AND l.objsubid = 1 AND l.classid = ($1::int8 >> 32)::oid
@@ -44,7 +44,7 @@ const (
 	sqlFloor = `INSERT INTO floors (below)
 		SELECT floor FROM (SELECT least(xmax, (SELECT min(xmax - (xmax - a.backend_xid::text::int8 + 6442450944) % 4294967296 + 2147483648)
 			FROM pg_stat_activity a WHERE ` + isWriter + `))::text::xid8 AS floor, horizon
-			FROM (SELECT pg_snapshot_xmax(s)::text::int8 AS xmax, ` + sqlHorizon + ` AS horizon FROM pg_current_snapshot() AS s) AS h) AS f
+			FROM (SELECT ` + sqlXMax + `::text::int8 AS xmax, ` + sqlHorizon + ` AS horizon) AS h) AS f
 		WHERE floor > horizon ON CONFLICT DO NOTHING`
 
 	// sqlOwnFloor is the last write of a commit. age counts back from the transaction's own number.
@@ -104,6 +104,15 @@ type floors struct {
 	primary, standby floor
 	committed        atomic.Uint64 // the transaction that this node committed last
 	inUse            atomic.Bool   // the horizon of the last page stood on a floor, so commits write their own
+	oldest           atomic.Uint64 // the oldest open transaction of the last page
+	stuck            atomic.Bool   // it was that of the page before, too, so polls look at floors
+}
+
+// polled is told the head of each page.
+func (f *floors) polled(row *headRow) {
+	same, onFloor := f.oldest.Swap(row.oldest) == row.oldest, row.Horizon > row.oldest
+	f.inUse.Store(onFloor)
+	f.stuck.Store(onFloor || same && row.oldest < row.XMax)
 }
 
 // due returns the floor that is to be looked for now, or nil. A node that reads from a standby cares for its own commits

@@ -93,6 +93,12 @@ func TestCommitsCarryTheirFloor(t *testing.T) {
 	if head(t, s).Horizon <= second.XID {
 		t.Error("pruning has moved the horizon back")
 	}
+
+	started := openStore(t, Config{Write: s.cfg.Write})
+	from := replication.Cursor{XID: head(t, started).Horizon}
+	if got := page(t, started, from).Head.Horizon; got < from.XID {
+		t.Errorf("the horizon of a node that starts falls back from %d to %d", from.XID, got)
+	}
 }
 
 // A node that writes to the primary and reads from a standby hears of two oldest transactions. That of the standby tells nothing of the primary.

@@ -38,8 +38,8 @@ var mutantsOfReads = []mutants.Mutant{
 	{
 		Name: "a page shows changes above an open transaction",
 		Edits: []mutants.Edit{edit("read.go",
-			`"read changes", s.plain(sqlPage),`,
-			`"read changes", mutatedText(mutated, sqlPage, "xid < (SELECT horizon FROM h)", "xid < pg_snapshot_xmax(pg_current_snapshot())"),`)},
+			`"read changes", s.plain(sql),`,
+			`"read changes", mutatedText(mutated, sql, "AND xid < ", "AND '0' < "),`)},
 		Tests: map[string]string{
 			"TestHorizon":           "the reader saw map[b:true]",
 			"TestFeedMissesNothing": "faults, the first:",
@@ -64,6 +64,11 @@ var mutantsOfReads = []mutants.Mutant{
 		Edits: []mutants.Edit{edit("read.go", `"read the head", s.plain(sqlHead),`,
 			`"read the head", mutatedText(mutated, s.plain(sqlHead), "xid = n", "xid >= n"),`)},
 		Tests: map[string]string{"TestCommitsCarryTheirFloor": "while transaction"},
+	},
+	{
+		Name:  "a first poll ignores the floor that its cursor stands on",
+		Edits: []mutants.Edit{edit("read.go", "sql != sqlPage &&", "sql != sqlPage && !mutated &&")},
+		Tests: map[string]string{"TestCommitsCarryTheirFloor": "falls back"},
 	},
 	{
 		Name:  "a floor is not looked for while changes wait",

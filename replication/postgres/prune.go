@@ -17,7 +17,7 @@ const (
 	// What is not below the horizon could still be followed by a change with a smaller number. Changes above the
 	// floor stay too: the horizon steps over them, and would fall back without them.
 	sqlOldest = `SELECT xid, id, committed_at < $1 FROM changes
-		WHERE xid < greatest(pg_snapshot_xmin(pg_current_snapshot()), ` + sqlNewestFloor + `) ORDER BY xid, id LIMIT $2`
+		WHERE xid < greatest(` + sqlXMin + `, ` + sqlNewestFloor + `) ORDER BY xid, id LIMIT $2`
 	sqlDropChanges = "DELETE FROM changes WHERE (xid, id) <= ($1, $2)"
 	sqlNotePruned  = "UPDATE control SET pruned_xid = $1, pruned_id = $2 WHERE (pruned_xid, pruned_id) < ($1, $2)"
 	sqlDropFloors  = "DELETE FROM floors WHERE below IN (SELECT below FROM floors ORDER BY below DESC OFFSET 1 LIMIT $1)"

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -16,22 +17,27 @@ import (
 
 // Each read is one statement, and so sees one state of the database, however many tables it reads.
 const (
+	sqlXMin = "pg_snapshot_xmin(pg_current_snapshot())"
+	sqlXMax = "pg_snapshot_xmax(pg_current_snapshot())"
+
 	// head is read with what the snapshot of the statement says. The LSN is an upper bound of what that shows, for it is read
 	// later: on a primary that of the log as it is written; on a standby that of what it has received, because the position
 	// of the replay is moved on a moment after a commit becomes visible. The time of the last commit that was replayed may be one of
 	// after the snapshot, too.
-	sqlHead = `SELECT epoch, pruned_xid, pruned_id, ` + sqlHorizon + ` AS horizon, pg_snapshot_xmax(s) AS xmax, pg_snapshot_xmin(s) AS oldest,
-		` + sqlBound + ` AS lsn,
+	sqlHead = `SELECT epoch, pruned_xid, pruned_id, ` + sqlHorizon + ` AS horizon, ` + sqlXMax + ` AS xmax,
+		` + sqlXMin + ` AS oldest, ` + sqlBound + ` AS lsn,
 		(extract(epoch FROM pg_postmaster_start_time()) * 1000000)::int8 AS server,
 		pg_is_in_recovery() AS follows, ` + sqlReplayed + ` AS replayed
-		FROM control, pg_current_snapshot() AS s WHERE one`
+		FROM control WHERE one`
 
 	// The head stands beside every change; it is there also without changes. Between the cursor and the horizon nothing will ever
 	// appear that is not there now.
 	sqlPage = `WITH h AS MATERIALIZED (` + sqlHead + `)
-		SELECT h.*, CASE WHEN horizon < xmax THEN EXISTS (SELECT FROM changes WHERE xid >= h.horizon) ELSE false END, ch.* FROM h LEFT JOIN (SELECT xid, id, epoch, kind, rev, committed_at, subject, length, observed_at, queue_rev, hash, body, learned_s, notes
+		SELECT h.*, ` + sqlWaiting + `, ch.* FROM h
+		LEFT JOIN (SELECT xid, id, epoch, kind, rev, committed_at, subject, length, observed_at, queue_rev, hash, body, learned_s, notes
 		FROM changes WHERE (xid, id) > ($1, $2) AND xid < (SELECT horizon FROM h)
 		ORDER BY xid, id LIMIT $3) ch ON true ORDER BY ch.xid, ch.id`
+	sqlWaiting = "CASE WHEN horizon < xmax THEN EXISTS (SELECT FROM changes WHERE xid >= h.horizon) ELSE false END"
 
 	sqlRow = `SELECT s.id, s.rev, s.deleted, s.body, q.rev, q.length, q.observed_at, q.served, q.busy_ms, l.body
 		FROM stores s JOIN queues q ON q.store = s.id LEFT JOIN lines l ON l.store = s.id `
@@ -46,6 +52,11 @@ const (
 		SELECT hour, samples, sum, sumsq, min, max FROM queues WHERE store = $1 AND hour >= $2 AND hour < $3 AND samples > 0
 		ORDER BY hour`
 )
+
+// sqlUsualPage ignores floors. The server pays for subqueries even when it does not run them.
+var sqlUsualPage = strings.NewReplacer(
+	sqlHorizon, sqlXMin, "(SELECT horizon FROM h)", sqlXMin, sqlWaiting, "false",
+).Replace(sqlPage)
 
 var errNoControl = errors.New("the control row is missing; the database is damaged, restore a backup")
 
@@ -276,16 +287,25 @@ func (s *Store) Keys(ctx context.Context) ([]shortline.Key, error) {
 
 // Changes implements replication.Source.
 func (s *Store) Changes(ctx context.Context, after replication.Cursor, limit int) (replication.Page, error) {
-	page, head, err := s.page(ctx, after, limit)
+	sql := sqlUsualPage
+	if s.floors.stuck.Load() {
+		sql = sqlPage
+	}
+	page, head, err := s.page(ctx, sql, after, limit)
+	if err == nil && sql != sqlPage && head.Horizon < after.XID { // a floor brought the reader this far
+		page, head, err = s.page(ctx, sqlPage, after, limit)
+	}
 	if err == nil && !page.More && s.raise(ctx, head, false) {
-		page, _, err = s.page(ctx, after, limit)
+		page, _, err = s.page(ctx, sqlPage, after, limit)
 	}
 	return page, err
 }
 
-func (s *Store) page(ctx context.Context, after replication.Cursor, limit int) (page replication.Page, head *headRow, err error) {
+func (s *Store) page(
+	ctx context.Context, sql string, after replication.Cursor, limit int,
+) (page replication.Page, head *headRow, err error) {
 	limit = max(limit, 1)
-	err = s.read(ctx, "read changes", s.plain(sqlPage), []any{after.XID, int64(after.ID), limit + 1}, func(rows pgx.Rows) error {
+	err = s.read(ctx, "read changes", s.plain(sql), []any{after.XID, int64(after.ID), limit + 1}, func(rows pgx.Rows) error {
 		page = replication.Page{}
 		row := newChangeRow()
 		head = &row.first
@@ -313,7 +333,7 @@ func (s *Store) page(ctx context.Context, after replication.Cursor, limit int) (
 	if err != nil {
 		return replication.Page{}, nil, err
 	}
-	s.floors.inUse.Store(head.Horizon > head.oldest)
+	s.floors.polled(head)
 	return page, head, nil
 }
 
