@@ -82,6 +82,8 @@ func (s *Server) consoleRoutes() ([]route, error) {
 	}
 	return []route{
 		{method: http.MethodGet, path: "/", handler: s.consolePage(files["index.html"])},
+		{method: http.MethodGet, path: "/app-worker.js", handler: files["app-worker.js"].serve},
+		{method: http.MethodGet, path: "/app.webmanifest", handler: files["app.webmanifest"].serve},
 		{method: http.MethodGet, path: "/till", handler: s.consolePage(files["till.html"])},
 		{method: http.MethodGet, path: "/till-worker.js", handler: files["till-worker.js"].serve},
 		{method: http.MethodGet, path: "/till.webmanifest", handler: files["till.webmanifest"].serve},

@@ -1,12 +1,12 @@
 import { defineConfig } from "vite";
-import { tillApp } from "./scripts/till.ts";
+import { apps } from "./scripts/apps.ts";
 
 // A node to develop against: bin/shortline serve --demo --simulate. The page is then at http://localhost:5173.
 const node = "http://127.0.0.1:8080";
 
 export default defineConfig({
   base: "./", // a proxy may serve the node under a path
-  plugins: [tillApp()],
+  plugins: [apps()],
   build: {
     outDir: "dist",
     target: "es2022",

@@ -15,6 +15,8 @@ const afternoon = () => ["Pacific/Honolulu", "America/Bogota", "Africa/Accra", "
 
 const go = (page: Page, address: string) => page.evaluate((a) => void (location.hash = a), address);
 
+test.use({ locale: "en-GB" }); // 24 hours
+
 test("lines that are new, old, usual, closed and not known", async ({ page, watch, node }) => {
   const n = await node();
   const zone = afternoon();
@@ -53,16 +55,15 @@ test("lines that are new, old, usual, closed and not known", async ({ page, watc
     await expect(row(id).locator("b")).toHaveAttribute("style", /--wait: ?#93a1b3/);
     await expect(pin(id)).toHaveAttribute("style", /--wait: ?#93a1b3/);
   };
-  await open(page, watch, `${n.url}/#people/50.00000,8.00000`);
+  await open(page, watch, `${n.url}/#people/50.00000,8.00000?by=drive&closed=1`);
   await expect(row("new")).toHaveText("about 3 min3 in line");
   await expect(row("office")).toContainText("about 15 min");
   await expect(row("office")).toContainText("reported");
   await expect(row("office")).not.toContainText("in line");
   await expect(row("usual")).toContainText("usually 5 min");
-  await expect(row("usual")).toContainText(/no report since \d+:\d\d/);
-  await expect(row("usual")).toHaveAttribute("title", /usually 5 min at this hour; no report since/);
+  await expect(row("usual")).toContainText(/last report \d h ago/);
   await expect(row("old")).toContainText("not known");
-  await expect(row("old")).toContainText(/no report since \d+:\d\d/);
+  await expect(row("old")).toContainText(/last report \d h ago/);
   await expect(row("back")).toHaveText("not knownno report");
   for (const id of ["usual", "old", "back"]) await grey(id);
   await expect(pin("usual")).toHaveClass(/usual/);
@@ -81,8 +82,8 @@ test("lines that are new, old, usual, closed and not known", async ({ page, watc
   await n.say("back", { closed_until: new Date(now + 2 * hour).toISOString() });
   await expect(row("back")).toContainText("closed");
 
-  await go(page, "people/50.00000,9.00000");
-  await page.getByLabel("open now").uncheck();
+  await go(page, "people/50.00000,9.00000?by=drive&order=distance");
+  await page.getByLabel("Hide closed").uncheck();
   await expect(row("closed")).toHaveText(`closedopens at ${spoken(opens)}`);
   await expect(row("shut")).toContainText(/closedopens at \d+:\d\d/);
   await expect(row("late")).toHaveText(`closes at ${spoken(closes)}before you would be served`);
@@ -90,10 +91,10 @@ test("lines that are new, old, usual, closed and not known", async ({ page, watc
   await expect(row("empty")).toContainText("no wait");
   for (const id of ["closed", "shut", "late", "never"]) await grey(id);
   await look(page, "closed");
-  await page.getByRole("button", { name: "Shortest wait" }).click();
+  await page.getByRole("button", { name: "Shortest line" }).click();
   await expect.poll(() => page.locator(".row").evaluateAll((rows) => rows.map((r) => (r as HTMLElement).dataset.store))).toEqual(["empty", "never", "late", "closed", "shut"]);
 
-  for (const [id, place, says] of [["usual", 8, /usually 5 minat this hour; no report since/], ["closed", 9, /closedopens at/], ["old", 8, /not knownno report since/]] as const) {
+  for (const [id, place, says] of [["usual", 8, /usually 5 minlast report/], ["closed", 9, /closedopens at/], ["old", 8, /not knownlast report/]] as const) {
     await go(page, `people/50.00000,${place}.00000/${id}`);
     await expect(page.locator(".store h1")).toHaveText(`Shop ${id}`);
     await expect(page.locator(".store-wait")).toHaveText(says);

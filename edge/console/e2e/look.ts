@@ -69,13 +69,13 @@ export async function open(page: Page, watch: Watch, url: string): Promise<void>
   await page.goto(url);
 }
 
-/** Runs axe over the page as it is: violations of impact serious or critical, each with the elements that it is about. */
-export async function barriers(page: Page): Promise<string[]> {
+/** Runs axe over the page as it is: serious and critical violations, or all, each with its elements. */
+export async function barriers(page: Page, all = false): Promise<string[]> {
   // Colours are on their way till then.
   await page.waitForFunction(() => document.getAnimations().every((a) => a.playState !== "running" || a.effect?.getComputedTiming().iterations === Infinity));
   const { violations } = await new AxeBuilder({ page }).options({ preload: false, resultTypes: ["violations"] }).setLegacyMode().analyze();
   return violations
-    .filter((v) => v.impact === "serious" || v.impact === "critical")
+    .filter((v) => all || v.impact === "serious" || v.impact === "critical")
     .map((v) => `${v.id}: ${v.help}: ${v.nodes.map((n) => `${n.html.slice(0, 200)} (${n.any.concat(n.all, n.none).map((c) => c.message).join("; ")})`).join(" | ")}`);
 }
 
@@ -120,6 +120,7 @@ export async function enter(page: Page, wanted: Locator): Promise<void> {
 
 /** Clicks on the map's middle. */
 export async function clickMap(page: Page): Promise<void> {
+  await expect(page.locator(".legend")).toBeVisible(); // the map comes after the panel
   const box = (await page.locator(".map").boundingBox())!;
   await page.mouse.click(box.x + box.width / 2, box.y + box.height / 2);
 }

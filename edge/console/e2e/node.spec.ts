@@ -34,7 +34,7 @@ const go = (page: Page, address: string) => page.evaluate((a) => void (location.
 test("what people see", async ({ page, watch, node }) => {
   const n = await node("--demo", "--simulate", "--simulate-rate=5000");
   await expect.poll(() => n.allReported(), { message: "all stores have reported" }).toBe(true);
-  const place = "people/51.50740,-0.12780";
+  const place = "people/51.50740,-0.12780?by=drive&closed=1";
 
   await page.route("**/v1/analytics/overview", () => undefined); // never answered
   await open(page, watch, n.url);
@@ -48,12 +48,8 @@ test("what people see", async ({ page, watch, node }) => {
   await look(page, "welcome");
 
   await go(page, place);
-  await expect(page.locator(".row .today")).toHaveCount(5);
+  await expect(page.locator(".row")).toHaveCount(5);
   await look(page, "nearest");
-
-  await page.getByRole("button", { name: "Served first" }).click();
-  await expect(page.locator(".row-foot").first()).toContainText("served in");
-  await look(page, "fastest");
 
   await page.locator(".row .row-head").first().click();
   await expect(page.locator(".store .week")).toBeVisible();
@@ -63,23 +59,13 @@ test("what people see", async ({ page, watch, node }) => {
   watch.forgive(/Failed to load resource/, /WebSocket connection/);
   await page.locator(".back").click();
   await expect(page.locator(".row")).toHaveCount(5);
-  await page.context().setOffline(true);
-  await expect(page.locator(".connection")).toHaveText("offline");
-  await expect(page.locator(".notice.warning").first()).toContainText("You are offline");
-  await look(page, "offline");
-  await page.context().setOffline(false);
-  await expect(page.locator(".connection")).toHaveText("local");
 
   await page.route("**/v1/nearby?**", (route) => route.fulfill({ status: 500, contentType: "application/problem+json", json: { title: "Internal Server Error", status: 500, detail: "The answer could not be made." } }));
-  await go(page, "people/40.71280,-74.00600");
-  await expect(page.locator(".notice.error", { hasText: "The nearest stores cannot be had" })).toBeVisible();
+  await go(page, "people/40.71280,-74.00600?closed=1");
+  await expect(page.locator(".trouble")).toContainText("The waits cannot be loaded");
   await look(page, "error");
   await page.unroute("**/v1/nearby?**");
-  await expect(async () => {
-    // The page may have tried again by itself just now.
-    if ((await page.locator(".row").count()) === 0) await page.getByRole("button", { name: "Try again" }).click({ timeout: 1_000 });
-    await expect(page.locator(".row")).toHaveCount(5, { timeout: 10_000 });
-  }).toPass();
+  await expect(page.locator(".row")).toHaveCount(5); // it tries again by itself
   const width = async () => {
     const lefts = await page.locator(".map .pin").evaluateAll((pins) => pins.map((p) => p.getBoundingClientRect().left));
     return Math.max(...lefts) - Math.min(...lefts);
@@ -87,8 +73,8 @@ test("what people see", async ({ page, watch, node }) => {
   await expect.poll(width, { message: "the map has come near, though another place was shown before" }).toBeGreaterThan(100);
 
   await n.end();
-  await expect(page.locator(".connection")).toHaveText("no region answers");
-  await expect(page.locator(".notice", { hasText: "These may be old" })).toBeVisible();
+  await expect(page.locator(".connection")).toHaveText("Offline");
+  await expect(page.locator(".notice", { hasText: "Last updated" })).toBeVisible();
   await look(page, "lost");
 });
 

@@ -34,11 +34,10 @@ test("three regions: a change seen, the primary moved, regions killed", async ({
   const store = await us.ask("GET", `/v1/stores/${stores[0].id}`);
   await us.ask("PUT", `/v1/stores/${store.id}`, JSON.stringify({ ...store, hours: "24/7" })); // a closed one has no line
   await us.report(store.id, 3);
-  await open(page, watch, `${ap.url}/#people/${store.lat},${store.lng}`);
+  await open(page, watch, `${ap.url}/#people/${store.lat},${store.lng}?order=distance`);
   const queue = page.locator(`.row[data-store="${store.id}"] .row-wait`);
-  await page.getByText("open now").uncheck();
   await expect(queue).toContainText("3 in line");
-  await expect(page.getByText(/^\d+ stores? live$/)).toBeVisible(); // the page has its live connection
+  await expect(page.getByText(/^Live stores: \d+$/)).toBeVisible(); // the page has its live connection
 
   await test.step("a queue reported in another region is seen", async () => {
     const seen = page.evaluate(
@@ -69,7 +68,7 @@ test("three regions: a change seen, the primary moved, regions killed", async ({
   });
 
   await test.step("an operator comes", async () => {
-    await page.getByRole("link", { name: "Regions" }).click();
+    await page.getByRole("link", { name: "For operators" }).click();
     await expect(page.locator(".region")).toHaveCount(3);
     await expect(page.locator(".region-pin")).toHaveCount(3);
     await expect(page.locator(".region-verbs")).toHaveCount(0); // not for everybody
@@ -98,7 +97,7 @@ test("three regions: a change seen, the primary moved, regions killed", async ({
     await page.route("**/v1/regions", (route) => route.fulfill({ json: { regions: null } }));
     await expect(page.locator(".notice.error")).toContainText("This part of the page broke");
     await page.unrouteAll({ behavior: "wait" });
-    await page.getByRole("button", { name: "Show it again" }).click();
+    await page.getByRole("button", { name: "Try again" }).click();
     await expect(page.locator(".region-verbs")).toHaveCount(3);
   });
 
@@ -141,11 +140,11 @@ test("three regions: a change seen, the primary moved, regions killed", async ({
     await expect(page.getByRole("dialog")).toHaveCount(0);
     await expect(pause).toBeFocused();
     await enter(page, page.getByRole("link", { name: "People" }));
+    await expect(page.locator(".legend")).toBeVisible();
     await enter(page, page.locator(".map canvas")); // looks around its middle
-    await expect(page.locator(".row")).toHaveCount(5);
     await enter(page, page.locator(".row-head").first());
     await expect(page.locator(".store h1")).toBeVisible();
-    await enter(page, page.getByRole("link", { name: "Regions" }));
+    await enter(page, page.getByRole("link", { name: "For operators" }));
     await expect(page.locator(".region-verbs")).toHaveCount(3);
   });
 
@@ -186,9 +185,8 @@ test("three regions: a change seen, the primary moved, regions killed", async ({
     await expect.poll(planet.primary).not.toBe("eu-west");
     planet.kill("ap-southeast");
     await page.getByRole("link", { name: "People" }).click();
-    await page.evaluate((at) => void (location.hash = `people/${at}`), `${store.lat},${store.lng}`);
-    await expect(page.locator(".connection.elsewhere")).toContainText("us-east");
-    await page.getByText("open now").uncheck();
+    await page.evaluate((at) => void (location.hash = `people/${at}`), `${store.lat},${store.lng}?order=distance`);
+    await expect(page.locator(".connection.elsewhere")).toHaveAttribute("title", "us-east");
     await expect(queue).toContainText("41 in line");
     await look(page, "elsewhere");
   });

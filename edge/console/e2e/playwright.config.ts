@@ -39,8 +39,8 @@ export default defineConfig({
     screenshot: "only-on-failure",
   },
   projects: [
-    { name: "plain", testIgnore: ["frames.spec.ts", "readme.spec.ts"], use: plain },
-    { name: "webgl", testMatch: ["nearby.spec.ts", "proxy.spec.ts", "frames.spec.ts"], use: webgl },
+    { name: "plain", testIgnore: ["frames.spec.ts", "slow.spec.ts", "readme.spec.ts"], use: plain },
+    { name: "webgl", testMatch: ["nearby.spec.ts", "proxy.spec.ts", "slow.spec.ts", "frames.spec.ts"], use: webgl },
     { name: "readme", testMatch: "readme.spec.ts", use: pictures },
   ],
 });

@@ -18,7 +18,7 @@ test("the console works under a path of nginx", async ({ page, watch, node }, in
     await expect.poll(() => watch.asked).toContain(`${base.replace("http", "ws")}/v1/live`);
 
     const asAdmin = page.waitForResponse((r) => r.url().startsWith(`${base}/admin/v1/`) && r.ok());
-    await page.getByRole("link", { name: "Regions" }).click();
+    await page.getByRole("link", { name: "For operators" }).click();
     await page.getByLabel("Admin key").fill(n.key);
     await page.getByRole("button", { name: "Continue as operator" }).click();
     await asAdmin;

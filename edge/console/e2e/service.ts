@@ -14,6 +14,8 @@ export interface Store {
   name: string;
   lat: number;
   lng: number;
+  address?: { street?: string; postcode?: string; city?: string; country?: string };
+  phone?: string;
   hours?: string;
   timezone?: string;
   service_s?: number;

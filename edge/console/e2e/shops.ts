@@ -77,5 +77,5 @@ export async function lookAt(page: Page, state: string, only?: keyof typeof scre
   }
 }
 
-export const overflowing = (page: Page) =>
-  page.$$eval("html, button, p", (all) => all.filter((e) => e.scrollWidth > e.clientWidth).map((e) => e.textContent));
+export const overflowing = (page: Page, which = "html, button, p") =>
+  page.$$eval(which, (all) => all.filter((e) => e.scrollWidth > e.clientWidth).map((e) => e.textContent));

@@ -4,6 +4,7 @@ import { once } from "node:events";
 import { createServer, request, type IncomingMessage, type ServerResponse } from "node:http";
 import { connect, type AddressInfo } from "node:net";
 import { pipeline, type Duplex } from "node:stream";
+import { setTimeout } from "node:timers/promises";
 
 const prefix = "/queues";
 
@@ -13,11 +14,14 @@ export class Wifi {
   losesAnswers = false;
   /** A mutant: the node cannot tell a retry from a new request. */
   dropsIdempotencyKeys = false;
-  /** Changes the till's page and its service worker, to play another release. */
+  /** Changes the pages and the till's service worker, to play another release. */
   edit?: (text: string) => string;
   /** What an access log would keep: the URL and the referrer of each request. */
   readonly log: string[] = [];
+  /** All answers share 400 kbit/s, and each comes 150 ms late. Unlike Chromium's throttle, this slows workers too. */
+  slow = false;
 
+  private freeAt = 0;
   private up = true;
   private readonly sockets = new Set<Duplex>();
   private readonly server = createServer((req, res) => this.pass(req, res));
@@ -52,8 +56,9 @@ export class Wifi {
     this.log.push(`${url} ${headers.referer ?? ""}`);
     if (!url.startsWith(prefix)) return void res.writeHead(404).end();
     if (this.dropsIdempotencyKeys) delete headers["idempotency-key"];
+    headers["x-forwarded-for"] = "192.0.2.1"; // else the node tells its own address, and pages go around this network
     const path = url.slice(prefix.length);
-    const edit = path.startsWith("/till") && this.edit;
+    const edit = (path === "/" || path.startsWith("/till")) && this.edit;
     if (edit) for (const name of ["accept-encoding", "if-none-match"]) delete headers[name];
     const lost = this.losesAnswers && method === "POST";
     const onward = request(this.node, { path, method, headers, agent: false }, async (answer) => {
@@ -61,9 +66,26 @@ export class Wifi {
       if (edit) delete answer.headers["content-length"];
       res.writeHead(answer.statusCode!, answer.headers);
       if (edit) res.end(edit(Buffer.concat(await answer.toArray()).toString()));
+      else if (this.slow) pipeline(this.trickle(answer), res, () => {});
       else pipeline(answer, res, () => {});
     });
     pipeline(req, onward.on("error", () => res.destroy()), () => {});
+  }
+
+  private async *trickle(answer: IncomingMessage): AsyncGenerator<Buffer> {
+    const [packet, bytesPerMs] = [1_400, 50];
+    const send = (bytes: number) => {
+      this.freeAt = Math.max(this.freeAt, performance.now()) + bytes / bytesPerMs;
+      return setTimeout(this.freeAt - performance.now());
+    };
+    await setTimeout(150);
+    await send(answer.rawHeaders.join(": ").length);
+    for await (const chunk of answer as AsyncIterable<Buffer>) {
+      for (let at = 0; at < chunk.length; at += packet) {
+        await send(Math.min(packet, chunk.length - at));
+        yield chunk.subarray(at, at + packet);
+      }
+    }
   }
 
   private tunnel(req: IncomingMessage, socket: Duplex): void {

@@ -12,6 +12,8 @@ export interface Line {
   report: { at: string; length: number; waitS?: number } | null;
   /** What to expect now; null where nothing can be said, and while the store is closed. */
   wait: { s: number; low: number; high: number; usual: boolean; old: boolean; closesFirst: boolean } | null;
+  /** The page has lost touch: this is how the line was. */
+  stale?: boolean;
 }
 
 /** Nodes of older releases do not say what a wait rests on: with them a report counts for so many milliseconds. */
@@ -57,4 +59,5 @@ export function lineOfQueue(q: Queue & Opening & Partial<Reported>, before?: Pic
 }
 
 /** The wait that has a colour: one that somebody reported, at a store that is open for long enough. */
-export const reportedWait = (l: Line): number | null => (l.wait && !l.wait.usual && !l.wait.closesFirst ? l.wait.s : null);
+export const reportedWait = (l: Line): number | null =>
+  l.wait && !l.stale && !l.wait.usual && !l.wait.closesFirst ? l.wait.s : null;

@@ -1,7 +1,7 @@
 // Live queues for all parts of the page, over one connection that goes from region to region.
 import { useEffect, useRef } from "preact/hooks";
 import type { LiveFeed, Queue } from "/shortline.js";
-import { answered, service } from "./service";
+import { answered, probe, service } from "./service";
 
 /** What a node lets one connection follow. */
 export const mostFollowed = 1000;
@@ -49,6 +49,7 @@ function connect(): void {
       s.stores.forEach(take);
     },
     onChange: (q) => feed === mine && take(q),
+    onLost: () => feed === mine && probe(),
     onEnd: (e) => {
       before?.close();
       if (feed === mine) [feed, following] = [null, ""];

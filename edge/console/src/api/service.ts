@@ -35,14 +35,18 @@ export interface Connection {
   reason: string;
 }
 
+export const isCut = (c: Connection): boolean => c.state === "lost" || c.state === "offline";
+
 let connection: Connection = { state: "connecting", region: "", home: "", url: service.server, reason: "" };
 const listeners = new Set<(c: Connection) => void>();
 
 function become(change: Partial<Connection>): void {
   const next = { ...connection, ...change };
   if ((Object.keys(next) as (keyof Connection)[]).every((k) => next[k] === connection[k])) return;
+  const mended = isCut(connection) && !isCut(next);
   connection = next;
   for (const tell of listeners) tell(next);
+  if (mended) for (const poller of pollers) poller.catchUp();
 }
 
 /** Notes that a region answered, at this base URL. Feeds call it too. */
@@ -62,16 +66,31 @@ export function unanswered(reason: string): void {
  */
 export async function read<T>(path: string): Promise<T> {
   try {
-    const answer = await service.get(path);
+    const answer = whole<T>(await service.get(path));
     answered(service.region, service.from);
-    return answer as T;
+    return answer;
   } catch (e) {
     if (e instanceof ShortlineProblem && e.status === 401) become({ state: "locked", reason: e.message });
     else if (e instanceof ShortlineProblem && (!e.passing || e.status === 500)) answered(service.region || connection.region, service.from); // this one call does not work
     else unanswered(e instanceof ShortlineProblem ? e.message : "no region can be reached");
-    throw e;
+    throw e instanceof ShortlineProblem ? e : new Error("There is no connection.", { cause: e });
   }
 }
+
+/** Reads something that the page can do without. Its failure says nothing about the connection. */
+export async function readAside<T>(path: string, timeout = service.timeout): Promise<T> {
+  const client = new Shortline({ timeout, key: service.key });
+  client.servers = service.servers;
+  return whole(await client.get(path));
+}
+
+function whole<T>(answer: T | null): T {
+  if (answer === null) throw new Error("the answer was cut short");
+  return answer;
+}
+
+/** Finds out at once whether the service answers. */
+export const probe = (): void => void read("/v1/route").catch(() => undefined);
 
 /** Uses a key from now on; an empty one forgets it. Views that wait for it are told by the connection. */
 export function setKey(key: string): void {
@@ -83,13 +102,15 @@ export function setKey(key: string): void {
     // storage may be forbidden; then it lasts as long as the page
   }
   become({ state: "connecting", reason: "" });
-  for (const again of pollers) again();
+  for (const poller of pollers) poller.again();
 }
 
-const pollers = new Set<() => void>();
+/** The reads that repeat. `catchUp` reads only if the last turn failed or was skipped. */
+const pollers = new Set<{ again: () => void; catchUp: () => void }>();
 
+window.addEventListener("visibilitychange", () => pollers.forEach((poller) => poller.catchUp()));
 window.addEventListener("offline", () => unanswered("this device has no network"));
-window.addEventListener("online", () => void learnRoute());
+window.addEventListener("online", probe);
 
 // Where else to go must be known before the region of the page goes away.
 async function learnRoute(): Promise<void> {
@@ -116,34 +137,46 @@ export interface Polled<T> {
   again: () => void;
 }
 
-/** Reads path now and every `seconds` (0: once) while the page is visible; null reads nothing. */
-export function usePoll<T>(path: string | null, seconds: number): Polled<T> {
-  const [state, set] = useState<{ path: string | null; value: T | null; error: Error | null }>({ path: null, value: null, error: null });
+/** Seconds until a read is tried again that failed for a passing reason. */
+const retryAfter = 5;
+
+/**
+ * Reads path now and every `seconds` (0: once) while the page is visible; null reads nothing.
+ * With a `load` of its own, path is only the name of what that loads.
+ */
+export function usePoll<T>(path: string | null, seconds: number, load: (path: string) => Promise<T> = read): Polled<T> {
+  const [state, set] = useState({ path, value: null as T | null, error: null as Error | null });
   const [turn, setTurn] = useState(0);
+  const again = () => setTurn((n) => n + 1);
   useEffect(() => {
     if (path === null) return;
     let over = false;
+    let behind = false;
     let timer = 0;
     const ask = async () => {
-      if (!document.hidden) {
-        try {
-          const value = await read<T>(path);
-          if (!over) set({ path, value, error: null });
-        } catch (e) {
-          if (!over) set((old) => ({ path, value: old.path === path ? old.value : null, error: e as Error }));
-        }
+      clearTimeout(timer);
+      behind = document.hidden;
+      if (behind) return;
+      let pause = seconds;
+      try {
+        const value = await load(path);
+        if (!over) set({ path, value, error: null });
+      } catch (e) {
+        if (!over) set((old) => ({ path, value: old.path === path ? old.value : null, error: e as Error }));
+        behind = !(e instanceof ShortlineProblem);
+        if (behind || (e as ShortlineProblem).passing) pause = Math.min(seconds || retryAfter, retryAfter);
       }
-      if (!over && seconds > 0) timer = window.setTimeout(ask, seconds * 1000);
+      if (!over && pause > 0) timer = window.setTimeout(ask, pause * 1000);
     };
     void ask();
-    const again = () => setTurn((n) => n + 1);
-    pollers.add(again);
+    const poller = { again, catchUp: () => behind && ask() };
+    pollers.add(poller);
     return () => {
       over = true;
       clearTimeout(timer);
-      pollers.delete(again);
+      pollers.delete(poller);
     };
   }, [path, seconds, turn]);
   const mine = state.path === path;
-  return { value: mine ? state.value : null, error: mine ? state.error : null, again: () => setTurn((n) => n + 1) };
+  return { value: mine ? state.value : null, error: mine ? state.error : null, again };
 }

@@ -1,20 +1,11 @@
 // The till's service worker. It opens the page without a network, and sends taps after the page was closed.
+import type { WorkerScope } from "../install/scope";
 import { sendAll } from "./sender";
 import { openStorage } from "./storage";
 
-/** The hashed files of this build's page; see scripts/till.ts. */
+/** The hashed files of this build's page; see scripts/apps.ts. */
 declare const TILL_ASSETS: string[];
-
-// TypeScript cannot load the types of workers beside those of the DOM.
-interface WorkerEvent {
-  request: Request;
-  waitUntil(work: Promise<unknown>): void;
-  respondWith(response: Promise<Response>): void;
-}
-declare const self: {
-  addEventListener(type: "install" | "activate" | "fetch" | "sync", listener: (event: WorkerEvent) => void): void;
-  skipWaiting(): Promise<void>;
-};
+declare const self: WorkerScope;
 
 const base = new URL(".", location.href).href.slice(0, -1);
 const page = `${base}/till`;

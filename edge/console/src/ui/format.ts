@@ -1,4 +1,4 @@
-// How numbers, times and places are written for people.
+// How numbers, times and places are written in the views for staff, which are in English.
 
 const whole = new Intl.NumberFormat("en", { maximumFractionDigits: 0 });
 
@@ -10,27 +10,6 @@ export function duration(seconds: number): string {
   const minutes = Math.round(seconds / 60);
   if (minutes < 60) return `${minutes} min`;
   return `${Math.floor(minutes / 60)} h ${String(minutes % 60).padStart(2, "0")}`;
-}
-
-/** A wait, and what nine of ten stay under: "4 min"; "no wait" only where hardly anybody has one, else "up to 3 min". */
-export function wait(seconds: number, high: number): string {
-  if (seconds >= 15) return duration(Math.max(60, seconds));
-  return high < 15 ? "no wait" : `up to ${duration(Math.ceil(high / 60) * 60)}`;
-}
-
-/** What to expect: from the mean to what nine of ten stay under. */
-export function waitRange(low: number, high: number): string {
-  if (high < 15) return "no wait";
-  const from = Math.round(low / 60);
-  const to = Math.max(Math.ceil(high / 60), 1);
-  return from === to || to === 1 ? `${to} min` : `${from}–${to} min`;
-}
-
-/** Metres: "320 m", "1.2 km", "85 km". */
-export function distance(metres: number): string {
-  if (metres < 995) return `${Math.round(metres / 10) * 10} m`;
-  const km = metres / 1000;
-  return `${km < 10 ? km.toFixed(1) : whole.format(km)} km`;
 }
 
 /** Seconds ago: "just now", "4 min ago", "5 h ago", "3 days ago". */

@@ -1,9 +1,9 @@
-// A store's line in words: what is old looks old, what is not known never looks short, and a closed store has no line.
+// A store's line in words. What is old looks old, what is unknown never looks short, and a closed store has no line.
 import type { Line } from "../api/line";
-import { ago, clock, count, wait } from "./format";
+import type { Voice } from "../languages/voice";
 
 export interface Words {
-  /** report: somebody said so just now; old: a while ago; usual: nobody did, but it is known how it usually is; late: the store closes first. */
+  /** report: just reported; old: a while ago; usual: no report, but a habit; late: the store closes first. */
   kind: "report" | "old" | "usual" | "late" | "closed" | "unknown";
   /** As short as it gets, for the map. */
   brief: string;
@@ -15,49 +15,72 @@ export interface Words {
   full: string;
 }
 
-/** zone is that of the store, where it is known. */
-export function words(l: Line, zone?: string, now = new Date()): Words {
-  const said = (kind: Words["kind"], brief: string, wait: string, why: string, full = `${wait}, ${why}`): Words => ({ kind, brief, wait, why, full });
+function said(kind: Words["kind"], brief: string, wait: string, why: string): Words {
+  return { kind, brief, wait, why, full: why ? `${wait}, ${why}` : wait };
+}
+
+export function words(v: Voice, l: Line): Words {
+  const now = current(v, l);
+  if (!l.stale || now.kind === "unknown") return now;
+  return said("unknown", `${now.brief}?`, v.say("line.was", { wait: now.brief }), "");
+}
+
+function current(v: Voice, l: Line): Words {
+  const { say } = v;
   const w = l.wait;
-  if (l.open === false) return said("closed", "closed", "closed", l.opensAt ? `opens ${time(l.opensAt, now)}` : "not known when it opens");
-  if (!w) return said("unknown", "?", "not known", silence(l, zone, now));
-  if (w.closesFirst) return said("late", "closes", l.closesAt ? `closes ${time(l.closesAt, now)}` : "closes soon", "before you would be served", "closes before you would be served");
-  const expected = wait(w.s, w.high);
-  if (w.usual) return said("usual", `~ ${expected}`, `usually ${expected}`, silence(l, zone, now), `usually ${expected} at this hour; ${silence(l, zone, now)}`);
-  return said(w.old ? "old" : "report", expected, w.s < 15 ? expected : `about ${expected}`, report(l, now));
+  if (l.open === false) {
+    const opens = l.opensAt ? say("line.opens", { when: when(v, l.opensAt) }) : "";
+    return said("closed", say("line.closed"), say("line.closed"), opens);
+  }
+  if (!w) return said("unknown", "?", say("line.unknown"), silence(v, l));
+  if (w.closesFirst) {
+    const closes = l.closesAt ? say("line.closes", { when: when(v, l.closesAt) }) : say("line.closing");
+    return said("late", say("line.closing"), closes, say("line.late"));
+  }
+  const wait = expected(v, w.s, w.high);
+  if (w.usual) return said("usual", `~ ${wait}`, say("line.usually", { wait }), silence(v, l));
+  return said(w.old ? "old" : "report", wait, w.s < 15 ? wait : say("line.about", { wait }), report(v, l));
 }
 
-/** "7 in line", "7 in line 4 min ago"; of a store that counts nobody, when it told the wait. */
-function report(l: Line, now: Date): string {
-  if (!l.report) return "no report";
-  const age = (now.getTime() - Date.parse(l.report.at)) / 1000;
-  if (l.report.waitS) return `reported ${ago(age)}`;
-  const people = l.report.length === 0 ? "nobody in line" : `${count(l.report.length)} in line`;
-  return age < 90 ? people : `${people} ${ago(age)}`;
+/** "4 min". It says "no wait" only if nine of ten have none, else "up to 3 min". */
+export function expected(v: Voice, seconds: number, high: number): string {
+  if (seconds >= 15) return v.duration(Math.max(60, seconds));
+  return high < 15 ? v.say("line.none") : v.say("line.up_to", { wait: v.duration(Math.ceil(high / 60) * 60) });
 }
 
-/** Since when nobody has reported, on the store's clock. */
-function silence(l: Line, zone: string | undefined, now: Date): string {
-  if (!l.report) return "no report";
-  const at = new Date(l.report.at);
-  if (!zone) return `last report ${ago((now.getTime() - at.getTime()) / 1000)}`;
-  const day = (t: Date, o: Intl.DateTimeFormatOptions) => new Intl.DateTimeFormat("en-GB", { ...o, timeZone: zone }).format(t);
-  const date = { year: "numeric", month: "numeric", day: "numeric" } as const;
-  if (day(at, date) === day(now, date)) return `no report since ${clock(at, zone)}`;
-  const days = (now.getTime() - at.getTime()) / 86_400_000;
-  return `no report since ${day(at, days < 6 ? { weekday: "long" } : { day: "numeric", month: "short" })}`;
+/** "Most likely 2–6 min"; empty if that would be no range. */
+export function likely(v: Voice, lowSeconds: number, highSeconds: number): string {
+  const [low, high] = [Math.floor(lowSeconds / 60), Math.ceil(highSeconds / 60)];
+  return high > Math.max(low, 1) ? v.say("shop.range", { low, high }) : "";
 }
 
-/** A time that is written on the store's own clock, as it is said there: "at 9:00", "tomorrow at 9:00", "Monday at 9:00", "3 Jan at 9:00". */
-function time(at: string, now: Date): string {
-  const [, date, hour, minute, sign, hours, minutes] = /^(\d{4}-\d\d-\d\d)T(\d\d):(\d\d)[^Z+-]*(?:Z|([+-])(\d\d):(\d\d))$/.exec(at) ?? [];
-  if (!date) return "";
-  const offset = sign ? (sign === "-" ? -1 : 1) * (Number(hours) * 60 + Number(minutes)) * 60_000 : 0;
-  const today = new Date(now.getTime() + offset).toISOString().slice(0, 10);
-  const days = Math.round((Date.parse(date) - Date.parse(today)) / 86_400_000);
-  const said = `at ${Number(hour)}:${minute}`;
-  if (days <= 0) return said;
-  if (days === 1) return `tomorrow ${said}`;
-  const day = new Intl.DateTimeFormat("en-GB", { timeZone: "UTC", ...(days < 7 ? { weekday: "long" } : { day: "numeric", month: "short" }) });
-  return `${day.format(Date.parse(date))} ${said}`;
+/** "Open until 18:00". Empty if the store is closed, or may have closed since. */
+export function opening(v: Voice, l: Line): string {
+  if (l.open === null) return v.say("line.no_hours");
+  if (!l.open) return "";
+  if (!l.closesAt) return v.say("shop.open");
+  if (Date.parse(l.closesAt) < Date.now()) return "";
+  const closes = v.coming(l.closesAt);
+  return v.say("shop.open_until", { time: closes.day ? v.say("time.on_day", closes) : closes.time });
+}
+
+const ageOf = (at: string): number => (Date.now() - Date.parse(at)) / 1000;
+
+/** "7 in line", "7 in line 4 min ago"; for a store that counts nobody, when it told the wait. */
+function report(v: Voice, { report }: Line): string {
+  if (!report) return v.say("line.no_report");
+  const age = ageOf(report.at);
+  if (report.waitS) return v.say("line.reported", { ago: v.ago(age) });
+  const people = report.length === 0 ? v.say("line.nobody") : v.say("line.people", { n: v.count(report.length) });
+  return age < 90 ? people : `${people} ${v.ago(age)}`;
+}
+
+function silence(v: Voice, { report }: Line): string {
+  return report ? v.say("line.last_report", { ago: v.ago(ageOf(report.at)) }) : v.say("line.no_report");
+}
+
+/** "at 9:00", "tomorrow at 9:00". */
+function when(v: Voice, at: string): string {
+  const coming = v.coming(at);
+  return v.say(coming.day ? "time.day_at" : "time.at", coming);
 }

@@ -1,4 +1,4 @@
-// The views, in the order of their tabs. Each is loaded when it is first shown.
+// The views for staff, in the order of their tabs. Each is loaded when it is first shown.
 import type { FunctionComponent } from "preact";
 import type { WorldMap } from "../map/world";
 
@@ -12,14 +12,13 @@ export interface ViewProps {
 }
 
 export interface View {
-  /** In the address: "#people". */
+  /** In the address: "#shops". */
   name: string;
   title: string;
   load: () => Promise<{ default: FunctionComponent<ViewProps> }>;
 }
 
 export const views: View[] = [
-  { name: "people", title: "People", load: () => import("./people/people") },
   { name: "shops", title: "Shops", load: () => import("./manage/manage") },
   { name: "regions", title: "Regions", load: () => import("./operate/operate") },
 ];

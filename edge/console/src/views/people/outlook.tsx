@@ -1,42 +1,43 @@
-// What is expected of a store's queue, with the band that four of five hours fall into; nothing while it is closed.
-import { useMemo, useState } from "preact/hooks";
-import type uPlot from "uplot";
-import type { Forecast } from "../../api/types";
-import { axes, Chart, cssColour, type Options } from "../../ui/chart";
-import { clock, wait as say, waitRange } from "../../ui/format";
+// The waits of the next 24 hours. Below the chart is the best hour, or the one that is pointed at.
+import { useState } from "preact/hooks";
+import type { Forecast, ForecastHour } from "../../api/types";
+import { useVoice } from "../../languages/voice";
+import { expected, likely } from "../../ui/line";
+import { localTime } from "./past";
+import { Band, expectation, hoursAhead, Plot } from "./plot";
 
 export function Outlook({ forecast, wait }: { forecast: Forecast; wait: number | null }) {
-  const [at, setAt] = useState<number | null>(null);
-  const data = useMemo((): uPlot.AlignedData => {
-    const now = wait === null ? [] : [{ x: Date.now() / 1000, mid: wait, low: wait, high: wait }];
-    const none = { mid: null, low: null, high: null };
-    const ahead = forecast.hours.map((h) => ({ x: Date.parse(h.at) / 1000 + 1800, ...(h.open === false ? none : { mid: h.wait_s, low: h.wait_low_s, high: h.wait_high_s }) }));
-    const points = [...now, ...ahead];
-    return [points.map((p) => p.x), points.map((p) => p.high), points.map((p) => p.low), points.map((p) => p.mid)];
-  }, [forecast, wait]);
-  const time = (s: number) => clock(new Date(s * 1000), forecast.timezone);
-  const options = (): Options => {
-    const accent = cssColour("--accent");
-    const bound = { stroke: "transparent", points: { show: false } };
-    return {
-      scales: { x: { time: true }, y: { range: (_, __, high) => [0, Math.max(180, high * 1.1)] } },
-      axes: axes((s) => `${Math.round(s / 60)} min`, time, [60, 120, 300, 600, 1200, 1800, 3600, 7200]),
-      series: [{}, bound, bound, { stroke: accent, width: 2, points: { show: false } }],
-      bands: [{ series: [1, 2], fill: accent + "33" }],
-      cursor: { y: false, points: { show: false } },
-      hooks: { setCursor: [(u) => setAt(u.cursor.idx ?? null)] },
-    };
-  };
-  const i = at ?? 0;
-  const [x, high, low, mid] = data as [number[], ...(number | null)[][]];
-  const open = forecast.hours.filter((h) => h.open !== false);
-  const best = open.length > 0 ? open.reduce((a, b) => (b.wait_s < a.wait_s ? b : a)) : null;
-  const label = best ? `Expected waits. The shortest is at ${clock(new Date(best.at), forecast.timezone)}: ${say(best.wait_s, best.wait_high_s)}.` : "Closed all the time.";
-  const expected = mid[i] === null || mid[i] === undefined ? "closed" : `${say(mid[i], high[i]!)} expected, most likely ${waitRange(low[i]!, high[i]!)}`;
+  const v = useVoice();
+  const [pointed, point] = useState<ForecastHour | null>(null);
+  const minutes = (h: ForecastHour) => Math.round(h.wait_s / 60); // of equal hours, the earliest wins
+  const [best] = forecast.hours.filter((h) => h.open !== false).sort((a, b) => minutes(a) - minutes(b));
+  if (!best) return <p class="soft small">{v.say("shop.closed")}</p>;
+
+  const points = expectation(forecast, wait);
+  const top = Math.ceil(Math.max(180, ...points.map((p) => p.high)) / 120) * 120;
+  const h = pointed ?? best;
+  const local = localTime(Date.parse(h.at), forecast.timezone);
+  const time = v.say("time.on_day", { day: v.weekday(local.day, "long"), time: v.hour(local.hour) });
+  const then = h.open === false
+    ? [v.say("line.closed")]
+    : [expected(v, h.wait_s, h.wait_high_s), likely(v, h.wait_low_s, h.wait_high_s)];
   return (
     <>
-      <Chart options={options} data={data} height={150} on={forecast.id} label={label} />
-      <p class="small num soft">{x.length > i ? `${i === 0 && wait !== null ? "now" : time(x[i])}: ${expected}` : ""}</p>
+      <div class="outlook" aria-hidden="true" onMouseLeave={() => point(null)}>
+        <div class="plot-side">{[top, top / 2].map((s) => <span key={s}>{v.duration(s)}</span>)}</div>
+        <Plot from={localTime(Date.now(), forecast.timezone).hour}>
+          <path class="grid" d="M0 -1H24M0 -.5H24" />
+          <Band points={points} top={top} />
+          <path class="now" d={`M${hoursAhead(h.at) + 0.5} -1V0`} />
+          {forecast.hours.map((hour) => (
+            <rect key={hour.at} x={hoursAhead(hour.at)} y="-1" width="1" height="1" fill="transparent"
+              onPointerEnter={() => point(hour)} />
+          ))}
+        </Plot>
+      </div>
+      <p class="small">
+        {pointed ? [time, ...then].filter(Boolean).join(" · ") : v.say("store.quietest", { time, wait: then[0] })}
+      </p>
     </>
   );
 }

@@ -1,61 +1,46 @@
-// What is known of a store's past and what is expected of it, read once a minute at most.
-import { useEffect, useState } from "preact/hooks";
-import { read } from "../../api/service";
-import type { Forecast, Stats, WeekHour } from "../../api/types";
+// A store's usual week and its forecast.
+import { readAside, usePoll, type Polled } from "../../api/service";
+import type { Forecast, Stats } from "../../api/types";
 
-const kept = new Map<string, { at: number; value: Promise<unknown> }>();
-const age = 60_000;
-
-/** A read that is answered again for a minute. What failed is not kept. */
-function cached<T>(path: string): Promise<T> {
-  const now = Date.now();
-  for (const [p, k] of kept) if (now - k.at > age) kept.delete(p);
-  let k = kept.get(path);
-  if (!k) {
-    const value = read<T>(path);
-    kept.set(path, (k = { at: now, value }));
-    value.catch(() => kept.delete(path));
-  }
-  return k.value as Promise<T>;
-}
+export const storePath = (id: string): string => `/v1/stores/${encodeURIComponent(id)}`;
 
 export interface Past {
-  stats: Stats | null;
-  forecast: Forecast | null;
-  error: Error | null;
+  stats: Stats;
+  forecast: Forecast;
 }
 
-const nothing: Past = { stats: null, forecast: null, error: null };
+/** Seconds between two reads. */
+const every = 60;
+const mostKept = 50;
 
-/** Both, null until they are there; again every minute. */
-export function usePast(id: string, hours: number): Past {
-  const [past, set] = useState<Past>(nothing);
-  useEffect(() => {
-    let over = false;
-    set(nothing);
-    const look = () => {
-      const store = `/v1/stores/${encodeURIComponent(id)}`;
-      Promise.all([cached<Stats>(`${store}/stats`), cached<Forecast>(`${store}/forecast?hours=${hours}`)]).then(
-        ([stats, forecast]) => over || set({ stats, forecast, error: null }),
-        (error: Error) => over || set((old) => ({ ...old, error })),
-      );
-    };
-    look();
-    const timer = setInterval(() => document.hidden || look(), age + 1_000);
-    return () => {
-      over = true;
-      clearInterval(timer);
-    };
-  }, [id, hours]);
-  return past;
+/** Recent answers, so that going back and forth draws at once and reads nothing. */
+const kept = new Map<string, Past & { at: number }>();
+
+async function load(id: string): Promise<Past> {
+  const old = kept.get(id);
+  if (old && Date.now() - old.at < (every - 1) * 1000) return old;
+  const [stats, forecast] = await Promise.all([
+    readAside<Stats>(`${storePath(id)}/stats`),
+    readAside<Forecast>(`${storePath(id)}/forecast?hours=24`),
+  ]);
+  if (kept.size >= mostKept) kept.clear();
+  kept.set(id, { stats, forecast, at: Date.now() });
+  return { stats, forecast };
+}
+
+export function usePast(id: string | null): Polled<Past> {
+  const polled = usePoll(id, every, load);
+  return { ...polled, value: polled.value ?? kept.get(id ?? "") ?? null };
 }
 
 export const days = ["Mo", "Tu", "We", "Th", "Fr", "Sa", "Su"] as const;
-export const dayNames: Record<WeekHour["day"], string> = { Mo: "Monday", Tu: "Tuesday", We: "Wednesday", Th: "Thursday", Fr: "Friday", Sa: "Saturday", Su: "Sunday" };
 
-/** The day of the week (0: Monday) and the hour on a zone's clock. */
-export function localTime(at: Date, zone: string): { day: number; hour: number; minute: number } {
-  const parts = new Intl.DateTimeFormat("en-GB", { timeZone: zone, weekday: "short", hour: "2-digit", minute: "2-digit", hourCycle: "h23" }).formatToParts(at);
-  const get = (type: string) => parts.find((p) => p.type === type)?.value ?? "";
-  return { day: ["Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun"].indexOf(get("weekday")), hour: Number(get("hour")), minute: Number(get("minute")) };
+const clocks = new Map<string, Intl.DateTimeFormat>();
+
+/** The day of the week (0: Monday) and the hours since midnight on a zone's clock. */
+export function localTime(at: number, timeZone: string): { day: number; hour: number } {
+  const options = { timeZone, weekday: "short", hour: "2-digit", minute: "2-digit", hourCycle: "h23" } as const;
+  if (!clocks.has(timeZone)) clocks.set(timeZone, new Intl.DateTimeFormat("en", options));
+  const part = Object.fromEntries(clocks.get(timeZone)!.formatToParts(at).map((p) => [p.type, p.value]));
+  return { day: days.findIndex((d) => part.weekday.startsWith(d)), hour: Number(part.hour) + Number(part.minute) / 60 };
 }

@@ -1,58 +1,65 @@
-// One of the nearest: how far, how long, open or not, and how today goes.
+// One store of the list: how long the wait is, how far, until when, and how today goes.
 import { reportedWait } from "../../api/line";
+import { useVoice } from "../../languages/voice";
 import { waitColour } from "../../map/colours";
-import { distance, duration } from "../../ui/format";
-import { words } from "../../ui/line";
-import { servedIn, type Near, type Sort, type Speed } from "./nearest";
-import { usePast } from "./past";
-import { Today } from "./today";
+import { opening, words } from "../../ui/line";
+import { visit, type At } from "./address";
 import { useFlash } from "./flash";
+import { usePast } from "./past";
+import { shortList, type Near } from "./ranking";
+import { Today } from "./today";
+import { horizon, roughly, way, wayTime } from "./travel";
 
 interface Props {
   store: Near;
   rank: number;
-  sort: Sort;
-  speed: Speed;
-  onOpen: () => void;
+  at: At;
   onHover: (id: string | null) => void;
 }
 
-export function Row({ store, rank, sort, speed, onOpen, onHover }: Props) {
-  const { line, queue } = store;
-  const past = usePast(store.id, 12);
+export function Row({ store, rank, at, onHover }: Props) {
+  const v = useVoice();
+  const { id, line, address, distance_m } = store;
+  const past = usePast(rank <= shortList ? id : null).value;
   const flash = useFlash(line.report?.length);
-  const served = sort === "fastest" ? servedIn(store, speed) : null;
-  const said = words(line, past.stats?.timezone);
-  const notes = [
-    served !== null ? <b>served in {duration(served)}</b> : null,
-    said.kind === "report" && !line.report?.waitS ? comparison(line.report!.length, queue?.usual_length ?? null) : null,
-  ].filter((n) => n !== null);
+  const said = words(v, line);
+  const unusual = said.kind === "report" && comparison(store);
+  const reachable = line.wait && !line.wait.closesFirst && !line.stale && distance_m <= horizon;
+  const served = at.order === "fastest" && reachable && servedIn(wayTime(distance_m, at.by), line.wait!.s);
   return (
-    <li class="row" data-store={store.id} onMouseEnter={() => onHover(store.id)} onMouseLeave={() => onHover(null)}>
-      <button type="button" class="row-head" onClick={onOpen}>
-        <span class="rank" aria-hidden="true">
-          {rank}
-        </span>
+    <li class="row" data-store={id} onMouseEnter={() => onHover(id)} onMouseLeave={() => onHover(null)}>
+      <button type="button" class="row-head" onClick={() => visit({ ...at, store: id })}>
+        <span class="rank" aria-hidden="true">{rank}</span>
         <span class="row-name">
-          <b>{store.name ?? store.id}</b>
-          <span class="soft small">{[distance(store.distance_m), line.open === null ? "hours not known" : "", store.address?.city].filter(Boolean).join(" · ")}</span>
+          <b>{store.name ?? id}</b>
+          <span class="soft small">{[address?.street, address?.city].filter(Boolean).join(", ")}</span>
         </span>
-        <span class={`row-wait ${said.kind}`} data-flash={flash} title={said.full}>
+        <span class={`row-wait ${said.kind}`} data-flash={flash}>
           <b style={{ "--wait": waitColour(reportedWait(line)) }}>{said.wait}</b>
-          <span class="soft small num">{said.why}</span>
+          <span class="soft small">{said.why}</span>
         </span>
       </button>
-      {past.stats && past.forecast ? <Today stats={past.stats} forecast={past.forecast} wait={reportedWait(line)} /> : <div class="today-blank" />}
-      {notes.length > 0 ? <p class="soft small row-foot num">{notes}</p> : null}
+      <p class="soft small row-foot">
+        <span>{way(v, distance_m, at.by).join(" · ")}</span>
+        <span>{opening(v, line)}</span>
+        {served && <b>{v.say("list.served", { time: v.duration(served) })}</b>}
+        {unusual && <span class={unusual}>{v.say(`line.${unusual}`)}</span>}
+      </p>
+      {past && <Today {...past} wait={reportedWait(line)} />}
     </li>
   );
 }
 
-/** Whether it is another queue than usual, null where it is not or that is not known. */
-function comparison(now: number, usual: number | null) {
-  if (usual === null) return null;
-  const much = Math.max(2, usual * 0.4);
-  if (now > usual + much) return <span class="more">longer than the usual {Math.round(usual)}</span>;
-  if (now < usual - much) return <span class="less">shorter than the usual {Math.round(usual)}</span>;
-  return null;
+/** The way and the wait together. Rounding never takes it below the wait that stands beside it. */
+function servedIn(way: number, wait: number): number {
+  const rounded = roughly(way + wait);
+  return rounded > wait ? rounded : Math.ceil((way + wait) / 300) * 300;
+}
+
+/** Whether the line is much longer or shorter than usual. */
+function comparison({ line: { report }, queue }: Near): "longer" | "shorter" | null {
+  const usual = queue?.usual_length ?? null;
+  if (usual === null || !report || report.waitS) return null;
+  if (Math.abs(report.length - usual) <= Math.max(2, usual * 0.4)) return null;
+  return report.length > usual ? "longer" : "shorter";
 }

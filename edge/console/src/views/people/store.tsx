@@ -1,96 +1,119 @@
-// All about one store.
-import { useState } from "preact/hooks";
+// One store: its line, the way there, and when it is quiet.
+import { useLayoutEffect, useMemo, useState } from "preact/hooks";
 import type { Opening, Queue, Reported } from "/shortline.js";
-import { useLive } from "../../api/live";
-import { usePoll } from "../../api/service";
 import { lineOfQueue, reportedWait, type Line } from "../../api/line";
-import type { Store } from "../../api/types";
+import { useLive } from "../../api/live";
+import { isCut, ShortlineProblem, useConnection, usePoll, type Polled } from "../../api/service";
+import type { Address, Place, Store } from "../../api/types";
+import { useVoice } from "../../languages/voice";
 import { waitColour } from "../../map/colours";
-import { coordinates, waitRange } from "../../ui/format";
-import { words } from "../../ui/line";
-import { Notice, Spinner } from "../../ui/parts";
+import { likely, opening, words } from "../../ui/line";
+import { Spinner } from "../../ui/parts";
+import { leaveStore, visit, type At } from "./address";
+import { Actions, Facts } from "./facts";
 import { useFlash } from "./flash";
+import type { Nearest } from "./nearest";
 import { Outlook } from "./outlook";
-import { usePast } from "./past";
+import { storePath, usePast } from "./past";
+import { metresBetween, onArrival, way } from "./travel";
+import { Trouble } from "./trouble";
 import { Week } from "./week";
 
-export function StorePanel({ id, onBack }: { id: string; onBack: () => void }) {
-  const store = usePoll<Store>(`/v1/stores/${encodeURIComponent(id)}`, 60);
-  const s = store.value;
-  const line = useLine(id, s);
-  const past = usePast(id, 24);
-  const flash = useFlash(line?.report?.length);
-  const said = line && words(line, s?.timezone);
-  const range = line?.wait && !line.wait.closesFirst && line.wait.high >= 60 ? line.wait : null;
+export interface Shown extends Place, Pick<Store, "id" | "name" | "brand" | "hours" | "phone" | "tags"> {
+  address?: Address | null;
+  line: Line;
+  /** Set if the line is stale: when it was so. */
+  asOf: number | null;
+}
+
+const isMissing = (e: Error | null): boolean => e instanceof ShortlineProblem && [400, 404, 422].includes(e.status);
+
+/** The store of the address. What the list knows of it stands in until it is read, and offline. */
+export function useShown(at: At, { value: store, error }: Polled<Store>, nearest: Nearest): Shown | null {
+  const stale = isCut(useConnection());
+  const [told, setTold] = useState<{ queue: Queue & Opening; at: number } | null>(null);
+  const polled = usePoll<Queue & Reported>(at.store && `${storePath(at.store)}/queue`, 30).value;
+  useLayoutEffect(() => {
+    const reported = (q: Queue) => Date.parse(q.updated_at ?? "");
+    const overtaken = polled && told?.queue.id === polled.id && reported(told.queue) > reported(polled);
+    if (!overtaken) setTold(polled && { queue: polled, at: Date.now() });
+  }, [polled, at.store]);
+  useLive(store ? [store.id] : [], (queue) => stale || setTold({ queue, at: Date.now() }));
+  return useMemo(() => {
+    if (isMissing(error)) return null;
+    if (!store || told?.queue.id !== store.id) {
+      const listed = nearest.stores?.find((s) => s.id === at.store);
+      return listed ? { ...listed, name: listed.name ?? listed.id, asOf: nearest.asOf } : null;
+    }
+    const hours = { open: store.open, opensAt: store.opens_at, closesAt: store.closes_at };
+    const now = { ...lineOfQueue(told.queue, hours), stale };
+    const line = at.place ? onArrival(now, metresBetween(at.place, store), at.by) : now;
+    return { ...store, line, asOf: stale ? told.at : null };
+  }, [at, store, error, told, stale, nearest.stores]);
+}
+
+export function StorePanel({ at, shown: s, error }: { at: At; shown: Shown | null; error: Error | null }) {
+  const v = useVoice();
+  const { say } = v;
+  const a = s?.address ?? {};
+  const town = [a.postcode, a.city].filter(Boolean).join(" ");
+  const others = () => visit({ ...at, store: null, place: { lat: s!.lat, lng: s!.lng, name: s!.name } });
   return (
-    <article class="store" aria-busy={!s}>
-      <button type="button" class="button back" onClick={onBack}>
-        ← All nearby
-      </button>
-      {s ? (
+    <article class="store">
+      <header>
+        <button type="button" class="icon-button back" aria-label={say("store.back")} onClick={() => leaveStore(at)}>
+          ←
+        </button>
+        <h1 tabIndex={-1}>{s?.name ?? say(isMissing(error) ? "shop.missing" : "page.loading")}</h1>
+        <p class="soft">{[s?.brand, a.street, town].filter(Boolean).join(" · ")}</p>
+      </header>
+      <Trouble asOf={s?.asOf ?? null} failed={error !== null && !isMissing(error)} />
+      {s && (
         <>
-          <header>
-            <h1>{s.name}</h1>
-            <p class="soft">{[s.brand, address(s)].filter(Boolean).join(" · ")}</p>
-          </header>
-          <div class={`store-wait ${said?.kind ?? ""}`} data-flash={flash} style={{ "--wait": waitColour(line && reportedWait(line)) }}>
-            {said ? (
-              <>
-                <b>{said.wait}</b>
-                <span>{said.kind === "usual" ? said.full.slice(said.wait.length + 1) : said.why}</span>
-                {range ? <span class="small">Most wait {waitRange(range.low, range.high)}.</span> : null}
-              </>
-            ) : (
-              <Spinner label="Asking for the line" />
-            )}
+          <Wait line={s.line} />
+          <div class="store-way">
+            <b>{opening(v, s.line)}</b>
+            {at.place && <p class="soft">{way(v, metresBetween(at.place, s), at.by, "walk", "drive").join(" · ")}</p>}
           </div>
-          <section>
-            <h2>The next 24 hours</h2>
-            {past.forecast ? past.forecast.hours.length > 0 ? <Outlook forecast={past.forecast} wait={line && reportedWait(line)} /> : <p class="soft small">There is no past to forecast from yet. It begins with the first full hour of reports.</p> : past.error ? <p class="soft small">Not to be had now: {past.error.message}</p> : <Spinner label="Loading the forecast" />}
-          </section>
-          <section>
-            <h2>The usual week</h2>
-            {past.stats ? past.stats.samples > 0 ? <Week stats={past.stats} /> : <p class="soft small">No reports yet.</p> : past.error ? null : <Spinner label="Loading the week" />}
-          </section>
-          <dl class="facts">
-            {s.hours ? <Fact name="Hours" value={s.hours} /> : null}
-            {s.timezone ? <Fact name="Time zone" value={s.timezone} /> : null}
-            {s.phone ? <Fact name="Phone" value={s.phone} /> : null}
-            {s.tags?.length ? <Fact name="Has" value={s.tags.join(", ")} /> : null}
-            <Fact name="Place" value={coordinates(s)} />
-            <Fact name="Id" value={s.id} />
-          </dl>
+          <Actions store={s} by={at.by} />
+          <Charts id={s.id} wait={reportedWait(s.line)} />
+          <Facts store={s} />
+          <button type="button" class="button" onClick={others}>{say("store.others")}</button>
         </>
-      ) : store.error ? (
-        <Notice kind="error" title="This store cannot be shown" action={{ label: "Try again", run: store.again }}>
-          {store.error.message}
-        </Notice>
-      ) : (
-        <Spinner label="Loading the store" />
       )}
     </article>
   );
 }
 
-/** The store's line as the last message says, or as it was read while there is none. */
-function useLine(id: string, store: Store | null): Line | null {
-  const [live, setLive] = useState<(Queue & Opening) | null>(null);
-  useLive([id], (q) => q.id === id && setLive(q));
-  const polled = usePoll<Queue & Reported>(live ? null : `/v1/stores/${encodeURIComponent(id)}/queue`, 30);
-  const q = live ?? polled.value;
-  return q && store && lineOfQueue(q, { open: store.open, opensAt: store.opens_at, closesAt: store.closes_at });
-}
-
-function Fact({ name, value }: { name: string; value: string }) {
+function Wait({ line }: { line: Line }) {
+  const v = useVoice();
+  const said = words(v, line);
+  const flash = useFlash(line.report?.length);
+  const { wait } = line;
   return (
-    <div>
-      <dt>{name}</dt>
-      <dd>{value}</dd>
+    <div class={`store-wait ${said.kind}`} data-flash={flash} style={{ "--wait": waitColour(reportedWait(line)) }}>
+      <b aria-live="polite">{said.wait}</b>
+      <span>{said.why}</span>
+      {wait && !wait.closesFirst && !line.stale && <span class="small">{likely(v, wait.low, wait.high)}</span>}
     </div>
   );
 }
 
-function address(s: Store): string {
-  const a = s.address ?? {};
-  return [a.street, [a.postcode, a.city].filter(Boolean).join(" "), a.state, a.country].filter(Boolean).join(", ");
+function Charts({ id, wait }: { id: string; wait: number | null }) {
+  const { say } = useVoice();
+  const { value: past, error } = usePast(id);
+  if (!past) return error ? null : <Spinner label={say("page.loading")} />;
+  const none = <p class="soft small">{say("store.no_past")}</p>;
+  return (
+    <>
+      <section>
+        <h2>{say("store.outlook")}</h2>
+        {past.forecast.hours.length > 0 ? <Outlook forecast={past.forecast} wait={wait} /> : none}
+      </section>
+      <section>
+        <h2>{say("store.week")}</h2>
+        {past.stats.samples > 0 ? <Week stats={past.stats} /> : none}
+      </section>
+    </>
+  );
 }

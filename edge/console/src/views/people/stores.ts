@@ -2,7 +2,7 @@
 import { useEffect, useMemo, useRef, useState } from "preact/hooks";
 import { lineOfQueue } from "../../api/line";
 import { mostFollowed, useLive } from "../../api/live";
-import { usePoll } from "../../api/service";
+import { readAside, usePoll } from "../../api/service";
 import type { Heatmap, MapStores } from "../../api/types";
 import { wrap } from "../../map/geo";
 import { shade, type Box, type Stores, type WorldMap } from "../../map/world";
@@ -12,37 +12,34 @@ const every = 30;
 /** Up to so many stores in view are followed one by one; the rest of a connection's is for the panel. */
 const followed = mostFollowed - 50;
 
-export interface StoresOnMap {
-  total: number | null;
-  /** There are too many to show each: only those near what is in view are. */
-  partial: boolean;
-  error: Error | null;
-  /** How many are followed live. */
-  live: number;
-}
+/** A view narrower than so many degrees reads only the stores around it. */
+const local = 10;
 
-const inside = (b: Box, lat: number, lng: number): boolean => lat >= b.south && lat <= b.north && (((lng - b.west) % 360) + 360) % 360 <= b.east - b.west;
+export const inside = (b: Box, lat: number, lng: number): boolean => lat >= b.south && lat <= b.north && (((lng - b.west) % 360) + 360) % 360 <= b.east - b.west;
 
-/** Keeps the map's stores as they are. */
-export function useStoresOnMap(map: WorldMap): StoresOnMap {
-  const [box, setBox] = useState<Box>(() => map.box());
+/** Many stores take a slow network half a minute. */
+const readLarge = <T>(path: string) => readAside<T>(path, 30_000);
+
+/** Keeps the map's stores up to date. It returns how many are followed live. */
+export function useStoresOnMap(map: WorldMap): number {
+  const [box, setBox] = useState<Box | null>(null);
   useEffect(() => map.onRest(() => setBox(map.box())), [map]);
 
-  // All stores at once; where they are too many, those of a box that is somewhat larger than the view; where even those are too many,
-  // the cells of the heat map.
-  const [partial, setPartial] = useState(false);
-  const [around, setAround] = useState<Box | null>(null);
-  const bbox = partial && around ? "?bbox=" + [wrap(around.west), around.south, wrap(around.east), around.north].map((v) => v.toFixed(4)).join(",") : "";
-  const polled = usePoll<MapStores>(partial && !around ? null : `/v1/map${bbox}`, every);
-  const stores = polled.value;
+  // A wide view reads all stores. A narrow one, or any if all are too many, reads a box somewhat larger than itself.
+  // If even those are too many, it reads the cells of the heat map.
+  const [crowded, setCrowded] = useState(false);
+  const [around, setAround] = useState<Box | "all" | null>(null);
+  const bbox = around && around !== "all" ? query(around) : "";
+  const stores = usePoll<MapStores>(around && `/v1/map${bbox}`, every, readLarge).value;
   const tooMany = stores !== null && !stores.complete;
   useEffect(() => {
-    if (tooMany) setPartial(true);
-  }, [tooMany]);
-  useEffect(() => {
-    if (partial && (!around || !within(box, around) || (tooMany && width(box) < width(around) / 4))) setAround(grown(box));
-  }, [partial, box, tooMany]);
-  const heat = usePoll<Heatmap>(tooMany && partial ? `/v1/heatmap${bbox}` : null, every);
+    if (!box) return;
+    if (tooMany) setCrowded(true);
+    if (!crowded && width(box) > local) return setAround("all");
+    const fits = around && around !== "all" && within(box, around) && !(tooMany && width(box) < width(around) / 4);
+    if (!fits) setAround(grown(box));
+  }, [crowded, box, tooMany]);
+  const heat = usePoll<Heatmap>(tooMany && bbox ? `/v1/heatmap${bbox}` : null, every, readLarge);
   useEffect(() => {
     if (stores?.complete) map.setStores(stores);
     else if (heat.value) map.setStores(cells(heat.value));
@@ -50,7 +47,7 @@ export function useStoresOnMap(map: WorldMap): StoresOnMap {
   useEffect(() => () => map.setStores({ ids: [], lat: [], lng: [], wait_s: [], open: [] }), [map]);
 
   const inView = useMemo(() => {
-    if (!stores?.complete) return [];
+    if (!box || !stores?.complete) return [];
     const ids: string[] = [];
     for (let i = 0; i < stores.ids.length && ids.length <= followed; i++) if (inside(box, stores.lat[i], stores.lng[i])) ids.push(stores.ids[i]);
     return ids.length <= followed ? ids : [];
@@ -75,7 +72,7 @@ export function useStoresOnMap(map: WorldMap): StoresOnMap {
   });
   useEffect(() => () => cancelAnimationFrame(frame.current), []);
 
-  return { total: stores && !partial ? stores.ids.length : null, partial, error: polled.error, live: inView.length };
+  return inView.length;
 }
 
 /** The cells of a heat map as entries that stand for all their stores. */
@@ -92,6 +89,9 @@ function cells(h: Heatmap): Stores {
   }
   return s;
 }
+
+const query = (b: Box): string =>
+  `?bbox=${[wrap(b.west), b.south, wrap(b.east), b.north].map((degrees) => degrees.toFixed(4))}`;
 
 const width = (b: Box): number => b.east - b.west;
 

@@ -1,44 +1,36 @@
 // The 168 hours of a store's week, and when it is busiest.
-import type { Stats } from "../../api/types";
+import type { Stats, WeekHour } from "../../api/types";
+import { useVoice } from "../../languages/voice";
 import { waitColour } from "../../map/colours";
-import { duration } from "../../ui/format";
-import { dayNames, days, localTime } from "./past";
+import { days, localTime } from "./past";
+import { Plot } from "./plot";
 
 export function Week({ stats }: { stats: Stats }) {
-  const { day, hour } = localTime(new Date(), stats.timezone);
-  const busiest = stats.busiest.filter((h) => (h.mean_wait_s ?? 0) > 0).slice(0, 3);
-  const cell = 12;
+  const v = useVoice();
+  const { day, hour } = localTime(Date.now(), stats.timezone);
+  const busiest = stats.busiest.find((h) => (h.mean_wait_s ?? 0) >= 30);
+  const time = (h: WeekHour) =>
+    v.say("time.on_day", { day: v.weekday(days.indexOf(h.day), "long"), time: v.hour(h.hour) });
+  const cell = (h: WeekHour, i: number) => {
+    const wait = h.open === false ? null : h.mean_wait_s;
+    const said = wait === null ? v.say(h.open === false ? "line.closed" : "line.unknown") : v.duration(wait);
+    return (
+      <rect key={i} class={i === 24 * day + Math.floor(hour) ? "this" : undefined} x={(i % 24) + 0.05} width="0.9"
+        y={(Math.floor(i / 24) + 0.05) / 7 - 1} height={0.9 / 7} rx="0.16" ry="0.02"
+        fill={wait === null ? "var(--raised)" : waitColour(wait)} opacity={wait !== null && wait < 15 ? 0.3 : 1}>
+        <title>{`${time(h)}: ${said}`}</title>
+      </rect>
+    );
+  };
   return (
     <>
-      <svg class="week" viewBox={`-26 -12 ${24 * cell + 27} ${7 * cell + 13}`} role="img" aria-label={`Usual waits by day and hour. ${busiest.map(say).join("; ")}`}>
-        {[0, 6, 12, 18].map((h) => (
-          <text key={h} x={h * cell} y="-3">
-            {h}:00
-          </text>
-        ))}
-        {days.map((d, i) => (
-          <text key={d} x="-26" y={i * cell + 9}>
-            {dayNames[d].slice(0, 3)}
-          </text>
-        ))}
-        {stats.hours.map((h, i) => {
-          const [row, column] = [Math.floor(i / 24), i % 24];
-          const known = h.mean_wait_s !== null && h.open !== false;
-          return (
-            <rect key={i} class={row === day && column === hour ? "this" : undefined} x={column * cell + 0.5} y={row * cell + 0.5} width={cell - 1} height={cell - 1} rx="2" fill={known ? waitColour(h.mean_wait_s) : "var(--raised)"} opacity={known && h.mean_wait_s! < 15 ? 0.3 : 1}>
-              <title>{`${dayNames[h.day]} ${h.hour}:00: ${known ? `${duration(h.mean_wait_s!)} on average, of ${h.samples} reports` : h.open === false ? "closed" : "not known yet"}`}</title>
-            </rect>
-          );
-        })}
-      </svg>
-      {busiest.length > 0 ? (
-        <p class="small">
-          <span class="soft">Busiest: </span>
-          {busiest.map(say).join(" · ")}
-        </p>
-      ) : null}
+      <div class="week" aria-hidden="true">
+        <div class="plot-side">{days.map((d, i) => <span key={d}>{v.weekday(i, "short")}</span>)}</div>
+        <Plot>{stats.hours.map(cell)}</Plot>
+      </div>
+      {busiest && (
+        <p class="small">{v.say("shop.busiest", { wait: v.duration(busiest.mean_wait_s!), time: time(busiest) })}</p>
+      )}
     </>
   );
 }
-
-const say = (h: Stats["busiest"][number]): string => `${dayNames[h.day]} ${h.hour}:00 (${duration(h.mean_wait_s ?? 0)})`;

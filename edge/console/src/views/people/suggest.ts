@@ -1,0 +1,87 @@
+// What a typed text may mean: a city, a place in the stores' addresses, or a store.
+import { useEffect, useMemo, useState } from "preact/hooks";
+import { readAside } from "../../api/service";
+import type { NearbyStore, Place } from "../../api/types";
+import { useVoice, type Voice } from "../../languages/voice";
+import { findCities, fold, loadCities, type City } from "./cities";
+import { horizon, metresBetween } from "./travel";
+
+export interface Suggestion extends Place {
+  name: string;
+  detail: string;
+  /** The whole name was typed. */
+  exact: boolean;
+  /** Absent for a place. */
+  store?: string;
+}
+
+type Hit = Pick<NearbyStore, "id" | "name" | "address" | "lat" | "lng">;
+
+/** Milliseconds without typing before the node is asked. */
+const pause = 150;
+
+const joined = (...parts: (string | null | undefined)[]): string => parts.filter(Boolean).join(", ");
+
+export function useSuggestions(text: string, near: Place | null) {
+  const v = useVoice();
+  const [cities, setCities] = useState<City[] | null>(null);
+  const [found, setFound] = useState({ text: "", hits: [] as Hit[], failed: false });
+  useEffect(() => {
+    if (!fold(text)) return setFound({ text, hits: [], failed: false });
+    let over = false;
+    void loadCities().then(setCities);
+    const query = new URLSearchParams({ q: text, limit: "20" });
+    if (near) for (const axis of ["lat", "lng"] as const) query.set(axis, near[axis].toFixed(3));
+    const ask = async () => {
+      const answer = await readAside<{ stores: Hit[] }>(`/v1/search?${query}`).catch(() => null);
+      if (!over) setFound({ text, hits: answer?.stores ?? [], failed: !answer });
+    };
+    const timer = setTimeout(ask, pause);
+    return () => {
+      over = true;
+      clearTimeout(timer);
+    };
+  }, [text]);
+  const list = useMemo(() => suggest(v, text, near, cities ?? [], found.hits), [text, cities, found, v]);
+  return { list, busy: fold(text) !== "" && (found.text !== text || !cities), failed: found.failed };
+}
+
+/** Whole names come first. Among equals, places with stores come before stores, and those before other cities. */
+function suggest(v: Voice, text: string, near: Place | null, all: City[], hits: Hit[]): Suggestion[] {
+  if (!fold(text)) return [];
+  const cities = findCities(all, text, v.locale).slice(0, 3);
+  const served = cities.filter((c) => hits.some((h) => metresBetween(c, h) < horizon));
+  const isCity = (p: Suggestion) => cities.some((c) => isSame(c, p));
+  const stores = hits.slice(0, 5).map(({ id, name, address, lat, lng }) => ({
+    lat,
+    lng,
+    store: id,
+    name: name ?? id,
+    detail: joined(address?.street, address?.city, near && v.distance(metresBetween(near, { lat, lng }))),
+    exact: fold(name ?? id) === fold(text),
+  }));
+  const places = addresses(text, hits).filter((p) => !isCity(p)).slice(0, 3);
+  return [...new Set([...served, ...places, ...stores, ...cities])].sort((a, b) => Number(b.exact) - Number(a.exact));
+}
+
+const isSame = (a: Suggestion, b: Suggestion) => fold(a.name) === fold(b.name) && metresBetween(a, b) < horizon;
+
+/** The towns, postcodes and streets that the text names, each in the middle of its stores. */
+function addresses(text: string, hits: Hit[]): Suggestion[] {
+  const typed = fold(text).split(" ");
+  const groups: Suggestion[][] = [];
+  for (const { address, lat, lng } of hits) {
+    const { city = "", postcode, street, state, country } = address ?? {};
+    const road = street?.replace(/^\d[\d/-]*[a-z]?,? |,? \d[\d/-]*[a-z]?$/i, ""); // without the house number
+    const fits = (part?: string) => part && typed.every((w) => ` ${fold(`${part} ${city}`)}`.includes(` ${w}`));
+    const part = [city, postcode, road, street].find(fits);
+    if (!part) continue;
+    const name = part === city ? city : joined(part, city);
+    const place = { lat, lng, name, detail: joined(state, country), exact: fold(part) === fold(text) };
+    const group = groups.find(([first]) => isSame(first, place));
+    if (group) group.push(place);
+    else groups.push([place]);
+  }
+  const mean = (of: Place[], axis: keyof Place) => of.reduce((sum, p) => sum + p[axis], 0) / of.length;
+  return groups.map((group) => ({ ...group[0], lat: mean(group, "lat"), lng: mean(group, "lng") }));
+}
