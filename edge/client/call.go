@@ -52,6 +52,7 @@ type call struct {
 	contentType string
 	// idempotency is the Idempotency-Key.
 	idempotency string
+	condition   Condition
 	// repeatable: sending it twice is as good as sending it once.
 	repeatable bool
 	// read: it takes part in the session with its consistency.
@@ -62,8 +63,12 @@ type call struct {
 // do sends a call until it is answered, is refused for good, or has had its attempts, and decodes the answer into into,
 // where that is not nil. attempts is how often it was sent.
 func (c *Client) do(ctx context.Context, cl call, into any) (ans Answer, attempts int, err error) {
+	maybeApplied := false
 	for attempts = 1; ; attempts++ {
 		ans, err = c.once(ctx, cl, attempts, into)
+		if maybeApplied && errors.Is(err, ErrConditionFailed) {
+			return ans, attempts, conditionUnclear()
+		}
 		if err == nil || ctx.Err() != nil {
 			return ans, attempts, err
 		}
@@ -71,6 +76,7 @@ func (c *Client) do(ctx context.Context, cl call, into any) (ans Answer, attempt
 		if !again {
 			return ans, attempts, err
 		}
+		maybeApplied = maybeApplied || !wroteNothing(err)
 		wait += jitter(wait / 2)
 		c.cfg.Log.Debug("call repeated", "method", cl.method, "path", cl.path, "attempt", attempts, "wait", wait, "err", err)
 		if !sleep(ctx, wait) {
@@ -174,6 +180,7 @@ func (c *Client) request(ctx context.Context, base string, cl call, attempt int,
 	if cl.idempotency != "" {
 		h.Set("Idempotency-Key", cl.idempotency)
 	}
+	cl.condition.addTo(h)
 	query, covered := cl.query, []string(nil)
 	switch {
 	case cl.read:

@@ -3,9 +3,7 @@ package client
 import (
 	"context"
 	"iter"
-	"net/http"
 	"net/url"
-	"strconv"
 	"time"
 
 	"github.com/shortline/shortline"
@@ -26,20 +24,12 @@ type ListQuery struct {
 }
 
 func (q *ListQuery) values() url.Values {
-	v := url.Values{}
-	for name, value := range map[string]string{"brand": q.Brand, "bbox": q.Box, "cursor": q.Cursor} {
-		if value != "" {
-			v.Set(name, value)
-		}
-	}
+	v := nonEmpty(map[string]string{"brand": q.Brand, "bbox": q.Box, "cursor": q.Cursor, "limit": unlessZero(q.Limit)})
 	if len(q.Tags) > 0 {
 		v["tag"] = q.Tags
 	}
 	if !q.ChangedSince.IsZero() {
 		v.Set("changed_since", q.ChangedSince.UTC().Format(time.RFC3339Nano))
-	}
-	if q.Limit != 0 {
-		v.Set("limit", strconv.Itoa(q.Limit))
 	}
 	return v
 }
@@ -60,8 +50,7 @@ type ListAnswer struct {
 
 // List returns one page. It may have fewer stores than asked for, or none, and still not be the last.
 func (c *Client) List(ctx context.Context, q ListQuery) (*ListAnswer, error) {
-	return ask[ListAnswer](ctx, c, call{method: http.MethodGet, path: "/v1/stores", query: q.values(), repeatable: true,
-		read: true, consistency: q.Consistency})
+	return ask[ListAnswer](ctx, c, q.get("/v1/stores", q.values()))
 }
 
 // ListAll yields the pages from q.Cursor to the last one. An error ends it; the cursor of the page before leads on from there.

@@ -2,13 +2,10 @@ package client
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"math/rand/v2"
 	"net/http"
-	"net/netip"
-	"net/url"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -69,6 +66,7 @@ type LiveStore struct {
 	Lat, Lng  float64
 	DistanceM float64
 	Opening
+	Name string // empty if the server does not tell
 }
 
 // Opening tells whether a store is open. Times are on its own clock.
@@ -125,13 +123,15 @@ func (b backoff) after(failures int) time.Duration {
 
 // Run follows until ctx ends, which is no error, or until it is told for good that it must not: a *Problem such as that of a
 // key. Losing a connection is no error, and neither is having none at first.
+// A server that sends Retry-After is left alone for that long.
 func (l *Live) Run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	var sessions sync.WaitGroup
 	defer sessions.Wait()
 	defer cancel()
 	from := make(chan heard)
-	r := liveRun{Live: l, known: []string{l.client.server}, retry: time.NewTimer(0), settled: time.NewTimer(time.Hour)}
+	r := liveRun{Live: l, known: []string{l.client.server}, notBefore: map[string]time.Time{},
+		retry: time.NewTimer(0), settled: time.NewTimer(time.Hour)}
 	defer r.retry.Stop()
 	defer r.settled.Stop()
 	for {
@@ -139,11 +139,17 @@ func (l *Live) Run(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		case <-r.retry.C:
-			if r.next == nil {
-				s := newSession(l, r.target(ctx))
-				r.next = s
-				sessions.Go(func() { s.run(ctx, from) })
+			if r.next != nil {
+				continue
 			}
+			server, pause := r.target(ctx)
+			if pause > 0 {
+				r.retry.Reset(pause + jitter(r.base))
+				continue
+			}
+			s := newSession(l, server)
+			r.next = s
+			sessions.Go(func() { s.run(ctx, from) })
 		case h := <-from:
 			if err := r.take(h); err != nil {
 				return err
@@ -167,7 +173,9 @@ type liveRun struct {
 	told    told
 	settled *time.Timer // after a move: what was held back counts now
 
-	failures int // in a row
+	failures  int                  // in a row
+	notBefore map[string]time.Time // when the Retry-After of a server ends
+	connected bool                 // there has been a snapshot
 }
 
 // take goes on after what a session told.
@@ -194,6 +202,7 @@ func (r *liveRun) take(h heard) error {
 			r.current.giveUp()
 		}
 		r.current, r.next, r.bad, r.failures = h.from, nil, nil, 0
+		r.connected = true
 		r.told.moved(time.Now())
 		r.settled.Reset(holdBack)
 	}
@@ -223,16 +232,20 @@ func (r *liveRun) release() error {
 // lost goes on after a session ended. The caller is told when it has no connection any more, and of the first attempt.
 func (r *liveRun) lost(h heard) error {
 	had := h.from == r.current
-	if isFinalLive(h.err) && (had || r.current == nil) {
+	if r.isFinal(h.err) && (had || r.current == nil) {
 		return h.err
 	}
 	first := had || r.current == nil && len(r.bad) == 0
 	if had {
 		r.current = nil
+		r.settled.Stop() // the next node says what counts
 	} else {
 		r.next = nil
 	}
 	r.bad = append(slices.DeleteFunc(r.bad, func(s string) bool { return s == h.from.server }), h.from.server)
+	if p, ok := errors.AsType[*Problem](h.err); ok {
+		r.notBefore[h.from.server] = time.Now().Add(p.RetryAfter)
+	}
 	r.failures++
 	if had {
 		r.failures = 1
@@ -246,106 +259,17 @@ func (r *liveRun) lost(h heard) error {
 	return nil
 }
 
-// target is the server to try next: the first of the route that has not failed, else the one that failed longest ago. The
-// route is asked for when a server has failed; while nobody tells one, the servers known so far have to do.
-func (r *liveRun) target(ctx context.Context) string {
-	if r.cfg.Stay {
-		return r.client.server
-	}
-	if len(r.bad) == 0 {
-		return r.known[0]
-	}
-	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
-	defer cancel()
-	path := "/v1/route"
-	if a := r.cfg.Area; a != nil {
-		path += fmt.Sprintf("?lat=%v&lng=%v", a.Lat, a.Lng)
-	}
-	for _, base := range r.known {
-		if base == r.bad[len(r.bad)-1] && len(r.known) > 1 {
-			continue
-		}
-		if urls := r.client.route(ctx, base, path); len(urls) > 0 {
-			r.known = urls
-			break
-		}
-	}
-	for _, s := range r.known {
-		if !slices.Contains(r.bad, s) {
-			return s
-		}
-	}
-	for _, s := range r.bad {
-		if slices.Contains(r.known, s) {
-			return s
-		}
-	}
-	return r.known[0]
-}
-
-// route asks one server for the regions' base URLs; none where it does not tell.
-func (c *Client) route(ctx context.Context, base, path string) []string {
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, base+path, nil)
-	if err != nil {
-		return nil
-	}
-	req.Header.Set("User-Agent", c.cfg.UserAgent)
-	if c.cfg.Key != "" {
-		req.Header.Set("Authorization", "Bearer "+c.cfg.Key)
-	}
-	resp, err := c.cfg.HTTPClient.Do(req)
-	if err != nil {
-		return nil
-	}
-	defer resp.Body.Close()
-	var answer struct{ Regions []liveRegion }
-	if resp.StatusCode != http.StatusOK || json.NewDecoder(http.MaxBytesReader(nil, resp.Body, 1<<20)).Decode(&answer) != nil {
-		return nil
-	}
-	return baseURLs(answer.Regions, c.server)
-}
-
-// liveRegion is a region as a route or a reconnect message has it.
-type liveRegion struct {
-	Name string `json:"name"`
-	URL  string `json:"url"`
-}
-
-// baseURLs are the URLs of the regions that are of use to a client of the named server. Unless there is none, the named
-// server is among them. A node may not know that it is behind a proxy. Then it tells its loopback address, which is left
-// out, or the proxy's bare host, which stands for the named server.
-func baseURLs(regions []liveRegion, named string) []string {
-	home, err := url.Parse(named)
-	if err != nil {
-		return nil
-	}
-	var urls []string
-	for _, r := range regions {
-		base := trimSlash(r.URL)
-		u, err := url.Parse(base)
-		if err != nil || checkBaseURL(base) != nil || onLoopback(u) && !onLoopback(home) {
-			continue
-		}
-		if u.Host == home.Host && u.Path == "" {
-			base = named
-		}
-		if !slices.Contains(urls, base) {
-			urls = append(urls, base)
-		}
-	}
-	if len(urls) > 0 && !slices.Contains(urls, named) {
-		urls = append(urls, named)
-	}
-	return urls
-}
-
-func onLoopback(u *url.URL) bool {
-	addr, err := netip.ParseAddr(u.Hostname())
-	return u.Hostname() == "localhost" || err == nil && addr.IsLoopback()
-}
-
-// isFinalLive tells errors that another attempt will not mend.
-func isFinalLive(err error) bool {
+// isFinal tells errors that another attempt will not mend.
+func (r *liveRun) isFinal(err error) bool {
 	var p *Problem
-	return errors.As(err, &p) && p.Status >= 400 && p.Status < 500 && p.Status != http.StatusTooManyRequests && p.Status != http.StatusRequestTimeout
+	if !errors.As(err, &p) {
+		return false
+	}
+	switch p.Status {
+	case http.StatusTooManyRequests, http.StatusRequestTimeout:
+		return false
+	case http.StatusNotFound: // some proxies answer so while they have no node
+		return !r.connected
+	}
+	return p.Status >= 400 && p.Status < 500
 }

@@ -288,6 +288,7 @@ func (s *session) understand(message []byte) (heard, error) {
 		wireQueue
 		Stores []struct {
 			wireQueue
+			Name      string  `json:"name"`
 			Lat       float64 `json:"lat"`
 			Lng       float64 `json:"lng"`
 			DistanceM float64 `json:"distance_m"`
@@ -309,7 +310,7 @@ func (s *session) understand(message []byte) (heard, error) {
 		e.Kind, e.Region, e.Missing, e.Area = LiveSnapshot, m.Region, m.Missing, m.Area != nil
 		for i := range m.Stores {
 			w := &m.Stores[i]
-			s := LiveStore{Lat: w.Lat, Lng: w.Lng, DistanceM: w.DistanceM}
+			s := LiveStore{Name: w.Name, Lat: w.Lat, Lng: w.Lng, DistanceM: w.DistanceM}
 			s.Queue, s.Opening = w.line(now)
 			e.Stores = append(e.Stores, s)
 		}

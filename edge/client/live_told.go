@@ -23,22 +23,28 @@ type liveLine struct {
 type told struct {
 	queues map[shortline.StoreID]liveLine // what was told last
 	held   map[shortline.StoreID]liveLine // older, came since the move
+	behind map[shortline.StoreID]bool     // the new node has not caught up on these yet
 	until  time.Time                      // the end of holding back
 }
 
 // moved begins to hold back.
 func (t *told) moved(now time.Time) {
 	t.held, t.until = map[shortline.StoreID]liveLine{}, now.Add(holdBack)
+	t.behind = make(map[shortline.StoreID]bool, len(t.queues))
+	for id := range t.queues {
+		t.behind[id] = true
+	}
 }
 
 // newest returns the newer one of what came and what was told, and whether that is what came.
 func (t *told) newest(q liveLine, now time.Time) (liveLine, bool) {
-	if before, ok := t.queues[q.ID]; ok && now.Before(t.until) && q.UpdatedAt.Before(before.UpdatedAt) {
+	if before, ok := t.queues[q.ID]; ok && t.behind[q.ID] && now.Before(t.until) && q.UpdatedAt.Before(before.UpdatedAt) {
 		t.held[q.ID] = q
 		before.AgeS = max(0, now.Sub(before.UpdatedAt).Seconds())
 		return before, false
 	}
 	delete(t.held, q.ID)
+	delete(t.behind, q.ID)
 	t.queues[q.ID] = q
 	return q, true
 }

@@ -73,6 +73,8 @@ func TestLiveDoesNotGoBack(t *testing.T) {
 	hear(second, LiveChanged, queue("a", 40, 4))
 	hear(second, LiveChanged, queue("b", 15, 9))
 	want("it has caught up with one", "a:3 a:4")
+	hear(second, LiveChanged, queue("a", 0, 0))
+	want("that report is withdrawn", "a:0")
 	if err := r.release(); err != nil {
 		t.Fatal(err)
 	}
@@ -92,8 +94,8 @@ func TestLiveForgetsWhatLeftTheArea(t *testing.T) {
 		}
 		return e
 	}
-	g.moved(now)
 	g.pass(area("a", "b"), []shortline.StoreID{"n"}, now)
+	g.moved(now)
 	g.pass(LiveEvent{Kind: LiveChanged, Queue: Queue{ID: "n", UpdatedAt: now}}, nil, now)
 	g.pass(LiveEvent{Kind: LiveChanged, Queue: Queue{ID: "a", UpdatedAt: now.Add(-time.Second)}}, nil, now)
 	g.pass(area("b"), []shortline.StoreID{"n"}, now)

@@ -62,9 +62,10 @@ func (p *Problem) Error() string {
 	return oneLine(what)
 }
 
-// Is lets errors.Is(err, shortline.ErrNotFound) see a 404.
+// Is lets errors.Is see a 404 as shortline.ErrNotFound, and a 412 as ErrConditionFailed.
 func (p *Problem) Is(target error) bool {
-	return target == shortline.ErrNotFound && p.Status == http.StatusNotFound
+	return target == shortline.ErrNotFound && p.Status == http.StatusNotFound ||
+		target == ErrConditionFailed && p.Status == http.StatusPreconditionFailed
 }
 
 // OutcomeUnknown tells that the write may have happened or not; sending it again with the same Idempotency-Key is safe.

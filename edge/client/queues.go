@@ -116,7 +116,7 @@ func (c *Client) Queue(ctx context.Context, id shortline.StoreID, o ReadOptions)
 	if err != nil {
 		return nil, err
 	}
-	return ask[QueueAnswer](ctx, c, call{method: http.MethodGet, path: path, repeatable: true, read: true, consistency: o.Consistency})
+	return ask[QueueAnswer](ctx, c, o.get(path, nil))
 }
 
 // SetQueue reports what a store says of its line: see shortline.QueueUpdate. An invalid update is a *shortline.InvalidError and

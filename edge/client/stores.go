@@ -6,111 +6,10 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"net/url"
-	"strconv"
 	"time"
 
 	"github.com/shortline/shortline"
 )
-
-// NearbyQuery asks for the stores around a place. Zero fields are left to the server's defaults.
-type NearbyQuery struct {
-	Lat, Lng float64 // WGS 84 degrees
-	Radius   string  // metres, or with a unit: "800m", "1km", "2mi"
-	Limit    int
-	Sort     string // "distance", "wait" or "fastest"
-	OpenNow  bool
-	MaxWait  *time.Duration // whole seconds; nil: any
-	Tags     []string       // a store must have every one
-	Brand    string
-	Cursor   string // of the answer before
-	ReadOptions
-}
-
-func (q NearbyQuery) values() url.Values {
-	v := url.Values{
-		"lat": {strconv.FormatFloat(q.Lat, 'f', -1, 64)},
-		"lng": {strconv.FormatFloat(q.Lng, 'f', -1, 64)},
-	}
-	set := func(name, value string) {
-		if value != "" {
-			v.Set(name, value)
-		}
-	}
-	set("radius", q.Radius)
-	set("sort", q.Sort)
-	set("brand", q.Brand)
-	set("cursor", q.Cursor)
-	if q.Limit != 0 {
-		v.Set("limit", strconv.Itoa(q.Limit))
-	}
-	if q.OpenNow {
-		v.Set("open_now", "true")
-	}
-	if q.MaxWait != nil {
-		v.Set("max_wait", strconv.FormatInt(int64(*q.MaxWait/time.Second), 10))
-	}
-	if len(q.Tags) > 0 {
-		v["tag"] = q.Tags
-	}
-	return v
-}
-
-// NearbyAnswer is a page of stores in the order asked for.
-type NearbyAnswer struct {
-	Answer     `json:"-"`
-	Stores     []NearbyStore `json:"stores"`
-	Region     string        `json:"region"`
-	AsOf       time.Time     `json:"as_of"`
-	LagS       float64       `json:"lag_s"` // how far the region may be behind the primary
-	NextCursor *string       `json:"next_cursor"`
-}
-
-// NearbyStore is one store of a NearbyAnswer.
-type NearbyStore struct {
-	ID        shortline.StoreID  `json:"id"`
-	Name      string             `json:"name"`
-	Brand     string             `json:"brand,omitempty"`
-	Lat       float64            `json:"lat"`
-	Lng       float64            `json:"lng"`
-	DistanceM float64            `json:"distance_m"`
-	Address   *shortline.Address `json:"address,omitempty"`
-	Open      *bool              `json:"open"`      // nil: not known
-	OpensAt   *time.Time         `json:"opens_at"`  // on the store's clock; nil while it is open, and where it is not known
-	ClosesAt  *time.Time         `json:"closes_at"` // on the store's clock; nil while it is closed, and where it is not known
-	Queue     *NearbyQueue       `json:"queue"`     // nil: nothing can be said of the line now, which is not the same as empty; the store may be closed
-
-	LastReport *LastReport `json:"last_report,omitempty"` // beside a Queue that is nil; nil: there is none
-}
-
-// NearbyQueue is the line of a NearbyStore: the last report, and what to expect now. All of it is known.
-type NearbyQueue struct {
-	Length      int       `json:"length"` // people waiting at UpdatedAt
-	WaitS       int       `json:"wait_s"`
-	WaitHighS   int       `json:"wait_high_s"`
-	UsualLength *float64  `json:"usual_length"` // nil until known
-	UpdatedAt   time.Time `json:"updated_at"`
-	AgeS        float64   `json:"age_s"`
-
-	WaitLowS      int   `json:"wait_low_s"`
-	Basis         Basis `json:"basis"`
-	ClosesFirst   bool  `json:"closes_first,omitempty"`
-	ReportedWaitS int   `json:"reported_wait_s,omitempty"`
-}
-
-// LastReport is what was last reported of a line of which nothing can be said now.
-type LastReport struct {
-	Length        int       `json:"length"`
-	UpdatedAt     time.Time `json:"updated_at"`
-	AgeS          float64   `json:"age_s"`
-	ReportedWaitS int       `json:"reported_wait_s,omitempty"`
-}
-
-// Nearby returns the stores around a place.
-func (c *Client) Nearby(ctx context.Context, q NearbyQuery) (*NearbyAnswer, error) {
-	return ask[NearbyAnswer](ctx, c, call{method: http.MethodGet, path: "/v1/nearby", query: q.values(), repeatable: true,
-		read: true, consistency: q.Consistency})
-}
 
 // StoreAnswer is one store, with what was true when it was answered: see NearbyStore.
 type StoreAnswer struct {
@@ -130,11 +29,15 @@ func (c *Client) Store(ctx context.Context, id shortline.StoreID, o ReadOptions)
 	if err != nil {
 		return nil, err
 	}
-	return ask[StoreAnswer](ctx, c, call{method: http.MethodGet, path: path, repeatable: true, read: true, consistency: o.Consistency})
+	return ask[StoreAnswer](ctx, c, o.get(path, nil))
 }
 
 // PutStore creates the store or replaces the whole of it, and returns what is stored now.
 func (c *Client) PutStore(ctx context.Context, s shortline.Store) (*StoreAnswer, error) {
+	return c.putStore(ctx, s, Condition{})
+}
+
+func (c *Client) putStore(ctx context.Context, s shortline.Store, only Condition) (*StoreAnswer, error) {
 	path, err := storePath(s.ID, "")
 	if err != nil {
 		return nil, err
@@ -143,17 +46,22 @@ func (c *Client) PutStore(ctx context.Context, s shortline.Store) (*StoreAnswer,
 	if err != nil {
 		return nil, fmt.Errorf("store %s: %w", s.ID, err)
 	}
-	return ask[StoreAnswer](ctx, c, call{method: http.MethodPut, path: path, body: body, contentType: "application/json", repeatable: true})
+	return ask[StoreAnswer](ctx, c, call{method: http.MethodPut, path: path, body: body, contentType: "application/json",
+		repeatable: true, condition: only})
 }
 
 // DeleteStore removes the store and its queue. An unknown id is shortline.ErrNotFound, unless the call had to be sent
 // again: then it was most likely deleted by the first time, and DeleteStore returns nil.
 func (c *Client) DeleteStore(ctx context.Context, id shortline.StoreID) error {
+	return c.deleteStore(ctx, id, Condition{})
+}
+
+func (c *Client) deleteStore(ctx context.Context, id shortline.StoreID, only Condition) error {
 	path, err := storePath(id, "")
 	if err != nil {
 		return err
 	}
-	ans, attempts, err := c.do(ctx, call{method: http.MethodDelete, path: path, repeatable: true}, nil)
+	ans, attempts, err := c.do(ctx, call{method: http.MethodDelete, path: path, repeatable: true, condition: only}, nil)
 	if err != nil && ans.Status == http.StatusNotFound && attempts > 1 {
 		return nil
 	}
