@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -246,7 +247,8 @@ or with --interval, it asks again and again instead.`,
 		if err != nil {
 			return err
 		}
-		w := &watch{client: c, ids: ids, asJSON: asJSON, stdout: a.stdout, stderr: a.stderr, last: make([]client.Queue, len(ids))}
+		w := &watch{client: c, ids: ids, asJSON: asJSON, stdout: a.stdout, stderr: a.stderr,
+			last: make([]client.Queue, len(ids)), olderSince: map[int]time.Time{}}
 		if !cmd.Flags().Changed("interval") {
 			if err = w.follow(cmd.Context()); !noLive(err) {
 				return explainWatch(to, "queue watch", err)
@@ -263,9 +265,26 @@ type watch struct {
 	ids            []shortline.StoreID
 	asJSON         bool
 	stdout, stderr io.Writer
-	last           []client.Queue // as printed, by index of ids
-	seen           bool           // the first round is done
-	lost           bool           // the service did not answer the last time
+	last           []client.Queue    // as printed, by index of ids
+	seen           bool              // the first round is done
+	lost           bool              // the service did not answer the last time
+	olderSince     map[int]time.Time // since when the answers are older than last, by index of ids
+}
+
+// watchHoldBack is how long a watch that polls ignores older reports, as client.Live does after a move.
+const watchHoldBack = 10 * time.Second
+
+// holdsBack tells whether q is older than what was printed. It then comes from a lagging node. If that lasts, the newer
+// report was lost in a failover, and q counts.
+func (w *watch) holdsBack(i int, q client.Queue) bool {
+	if q.Reported() && q.UpdatedAt.Before(w.last[i].UpdatedAt) {
+		w.olderSince[i] = cmp.Or(w.olderSince[i], time.Now())
+		if time.Since(w.olderSince[i]) < watchHoldBack {
+			return true
+		}
+	}
+	delete(w.olderSince, i)
+	return false
 }
 
 // run polls until ctx ends, which is no error. What fails in the first round is an error; later the watch goes on, and
@@ -287,7 +306,11 @@ func (w *watch) run(ctx context.Context, interval time.Duration) error {
 			w.lost = true
 			_, _ = fmt.Fprintf(w.stderr, "%v; trying on\n", err)
 		}
-		pause := time.NewTimer(interval - interval/10 + rand.N(interval/5+1)) // not all watchers at the same moment
+		wait := interval - interval/10
+		if p, ok := errors.AsType[*client.Problem](err); ok {
+			wait = max(wait, p.RetryAfter)
+		}
+		pause := time.NewTimer(wait + rand.N(interval/5+1)) // not all watchers at the same moment
 		select {
 		case <-ctx.Done():
 			pause.Stop()
@@ -329,7 +352,7 @@ func (w *watch) round(ctx context.Context) error {
 		if !w.asJSON && q.WaitHighS > 0 { // and so do the seconds of a wait, which nobody is told
 			q.WaitS, q.WaitLowS, q.WaitHighS = wholeMinutes(q.WaitS), 0, wholeMinutes(q.WaitHighS)
 		}
-		if w.seen && q == w.last[i] {
+		if w.holdsBack(i, q) || w.seen && q == w.last[i] {
 			continue
 		}
 		w.last[i] = q

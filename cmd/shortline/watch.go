@@ -111,18 +111,9 @@ func (w *nearbyWatch) follow(ctx context.Context) error {
 			}
 			_, _ = fmt.Fprintf(w.app.stderr, "%v; trying on\n", e.Err)
 		case client.LiveSnapshot:
-			w.seen = true
-			return w.table(ctx)
+			return w.snapshot(ctx, e.Stores)
 		case client.LiveChanged:
-			if w.asJSON {
-				return printQueueJSON(w.app.stdout, e.Queue, e.Opening)
-			}
-			line := queueLine(e.Queue, e.Opening)
-			if name := w.names[e.ID]; name != "" {
-				line = printable(name) + ", " + line
-			}
-			_, err := fmt.Fprintln(w.app.stdout, line)
-			return err
+			return w.line(e.Queue, e.Opening)
 		}
 		return nil
 	}})
@@ -132,7 +123,35 @@ func (w *nearbyWatch) follow(ctx context.Context) error {
 	return live.Run(ctx)
 }
 
-// table asks for the stores with their names and addresses, which the stream does not carry.
+// snapshot prints the table. If a later table cannot be had, the lines of the snapshot take its place.
+func (w *nearbyWatch) snapshot(ctx context.Context, stores []client.LiveStore) error {
+	err := w.table(ctx)
+	if err == nil || !w.seen {
+		w.seen = true
+		return err
+	}
+	_, _ = fmt.Fprintf(w.app.stderr, "%v; going on without the table\n", err)
+	for _, s := range stores {
+		if err := w.line(s.Queue, s.Opening); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (w *nearbyWatch) line(q client.Queue, o client.Opening) error {
+	if w.asJSON {
+		return printQueueJSON(w.app.stdout, q, o)
+	}
+	line := queueLine(q, o)
+	if name := w.names[q.ID]; name != "" {
+		line = printable(name) + ", " + line
+	}
+	_, err := fmt.Fprintln(w.app.stdout, line)
+	return err
+}
+
+// table asks for the stores with their addresses, which the stream does not carry.
 func (w *nearbyWatch) table(ctx context.Context) error {
 	answer, err := w.client.Nearby(ctx, w.query)
 	switch {

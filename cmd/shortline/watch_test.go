@@ -2,7 +2,12 @@ package main
 
 import (
 	"context"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 )
@@ -33,6 +38,28 @@ func watching(t *testing.T, p *process, args ...string) (out, errs *safeBuffer, 
 			t.Errorf("%v ended with %v", args, err)
 		}
 	}
+}
+
+func TestNearbyWatchOutlivesABadGateway(t *testing.T) {
+	p := start(t, t.TempDir())
+	p.stores(1)
+	node, err := url.Parse(p.api)
+	noError(t, err)
+	var tables atomic.Int32
+	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/v1/nearby" && tables.Add(1) > 1 {
+			w.WriteHeader(http.StatusBadGateway)
+			return
+		}
+		httputil.NewSingleHostReverseProxy(node).ServeHTTP(w, r)
+	}))
+	defer proxy.Close()
+	text, _, end := watching(t, p, "nearby", "52,13.4", "--watch", "--server", proxy.URL)
+	awaitText(t, text, "Store 0")
+	p.stores(2)
+	awaitText(t, text, "s1: not known")
+	end()
+	p.stop()
 }
 
 func TestWatchLive(t *testing.T) {
