@@ -20,7 +20,7 @@ VERSION     := $(shell git describe --tags --always --dirty 2>/dev/null || echo 
 export CGO_ENABLED = 1
 
 .DEFAULT_GOAL := help
-.PHONY: help run shops build console test browser check lint chaos versions long bench measure-moves fuzz clean rules
+.PHONY: help run shops build client console test browser check lint chaos versions long bench measure-moves fuzz clean rules
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z]+:.*## / { printf "make %-12s %s\n", $$1, $$2 }' $(firstword $(MAKEFILE_LIST))
@@ -46,6 +46,11 @@ build: ## build bin/shortline
 	@echo "==> building bin/shortline $(VERSION)"
 	@$(GO) build -trimpath -ldflags "-X main.version=$(VERSION)" -o bin/shortline ./cmd/shortline
 
+client: ## build the JavaScript client from edge/client/js/src: the npm package, and edge/shortline.js, which the binary embeds
+	@scripts/setup node
+	@echo "==> npm ci, npm run build in edge/client/js"
+	@cd edge/client/js && npm ci --silent && npm run --silent build
+
 console: ## build the map console from edge/console/src into edge/console/dist, which the binary embeds
 	@scripts/setup vite
 	@echo "==> npm ci, npm run check, npm run build in edge/console"
@@ -65,6 +70,7 @@ test: ## run all tests (RACE=-race: with the race detector)
 browser: ## use the map console in Chromium, with Playwright, over one node and three regions (part of make test; ARGS=)
 	@if scripts/setup go cc redis postgres nginx chromium poppler node; then \
 		echo "==> Playwright in edge/console/e2e" && $(GO) build -o bin/shortline-tested ./cmd/shortline && \
+		(cd edge/client/js && npm ci --silent) && \
 		cd edge/console/e2e && PLAYWRIGHT_SKIP_BROWSER_DOWNLOAD=1 npm ci --silent --no-audit --no-fund && \
 		npm test --silent -- $(ARGS); \
 	else \
@@ -87,11 +93,12 @@ lint: ## all of make check but the tests: format, vet, staticcheck, go.mod, cons
 	@echo "==> go mod tidy -diff"
 	@$(GO) mod tidy -diff || { echo "go.mod or go.sum is not tidy (run: go mod tidy)"; exit 1; }
 	@if [ -n "$$CI" ] || scripts/setup vite 2>/dev/null; then \
-		scripts/setup vite && echo "==> the built console is what its sources give" && \
+		scripts/setup vite && echo "==> the built client and console are what their sources give" && \
+		(cd edge/client/js && npm ci --silent && npm run --silent verify) && \
 		cd edge/console && npm ci --silent --no-audit --no-fund && npm run --silent check && npm run --silent verify && \
 		cd e2e && PLAYWRIGHT_SKIP_BROWSER_DOWNLOAD=1 npm ci --silent --no-audit --no-fund && npm run --silent check; \
 	else \
-		echo "==> no Node.js: not checked that the built console is what its sources give"; \
+		echo "==> no Node.js: not checked that the built client and console are what their sources give"; \
 	fi
 	@$(MAKE) --no-print-directory terraform charts rules vulnerable
 

@@ -13,7 +13,7 @@ import (
 	"github.com/labstack/echo/v4"
 )
 
-// module is the client for browsers, an ES module without dependencies.
+// module is the client for browsers, an ES module without dependencies. "make client" builds it from client/js.
 //
 //go:embed shortline.js
 var module []byte

@@ -130,7 +130,7 @@ func (p *frontProxy) testURLs(t *testing.T) {
 		"/v1/regions":   `"url":"` + p.url + `"`,
 		"/docs":         "curl '" + p.url + "/v1/nearby",
 		"/openapi.json": `"url": "/` + strings.TrimPrefix(p.path, "/") + `"`,
-		"/shortline.js": "class Shortline",
+		"/shortline.js": "as Shortline",
 		"/":             "wss://" + host,
 	} {
 		if got := p.want(t, "GET", path, "", 200, text); strings.Contains(got, "//127.0.0.1") {

@@ -23,10 +23,11 @@ export async function behindNginx(node: string, use: (base: string) => Promise<v
     .find((block) => block[1].includes("/queues/"))![1]
     .replace(/listen .*/, `listen 127.0.0.1:${port};`)
     .replace(/ssl_certificate.*/g, "")
-    .replace(/server 127.*/g, `server ${new URL(node).host};`);
+    .replace(/(\s*server 127.*)+/, ` server ${new URL(node).host};`);
   const temp = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"].map((kind) => `${kind}_temp_path t;`).join(" ");
   const dir = mkdtempSync(join(tmpdir(), "shortline-nginx-"));
-  const config = `daemon off; master_process off; pid pid; events {} http { access_log off; ${temp} ${site} }`;
+  const logs = "access_log off; error_log stderr crit;"; // some tests take the node away
+  const config = `daemon off; master_process off; pid pid; events {} http { ${logs} ${temp} ${site} }`;
   writeFileSync(join(dir, "config"), config);
   const env = { PATH: `${process.env.PATH}:/usr/sbin` };
   const child = spawn("nginx", ["-e", "stderr", "-p", dir, "-c", "config"], { env, stdio: "inherit" });

@@ -4,10 +4,10 @@ import { chmodSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 
-const program = resolve("../../../bin/shortline-tested"); // make browser builds it
+export const program = resolve("../../../bin/shortline-tested"); // make browser builds it
 
 /** Without settings of whoever runs the tests, which the program would take for its own. */
-const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith("SHORTLINE_")));
+export const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith("SHORTLINE_")));
 
 export interface Store {
   id: string;

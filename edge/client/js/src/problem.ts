@@ -1,0 +1,34 @@
+/** The members of a problem (RFC 9457). A proxy's refusal has none of them. */
+export interface ProblemBody {
+  type?: string;
+  title?: string;
+  detail?: string;
+  status?: number;
+  errors?: { field: string; detail: string }[];
+}
+
+/** A refusal by the service, or by a proxy in front of it. */
+export class ShortlineProblem extends Error {
+  override name = "ShortlineProblem";
+  /** The kind, such as "/problems/not-found". */
+  type: string;
+  /** The HTTP status. */
+  status: number;
+  /** The fields at fault. */
+  errors: { field: string; detail: string }[];
+  /** The seconds that the server asks to wait; 0 if it does not say. */
+  retryAfter: number;
+
+  constructor(problem: ProblemBody | null | undefined, status: number, retryAfter = 0) {
+    super(problem?.detail || problem?.title || `the service answered ${status}`);
+    this.type = problem?.type ?? "about:blank";
+    this.status = typeof problem?.status === "number" ? problem.status : status;
+    this.errors = problem?.errors ?? [];
+    this.retryAfter = retryAfter;
+  }
+
+  /** Whether another attempt may work. */
+  get passing(): boolean {
+    return this.status === 429 || this.status >= 500;
+  }
+}
