@@ -73,6 +73,10 @@ func TestOrder(t *testing.T) {
 	if got := find(t, x, Query{Text: "park", Near: &geo.Point{}}); !slices.Equal(got, []geo.Ref{2, 1, 0, 3}) {
 		t.Errorf("with a place: %v", got)
 	}
+	x = indexOf(shortline.Store{Name: "Place at the Pike", Lat: 3}, shortline.Store{Name: "Pike Place", Lat: 30})
+	if got := find(t, x, Query{Text: "pike place", Near: &geo.Point{}}); !slices.Equal(got, []geo.Ref{1, 0}) {
+		t.Errorf("words in a row: %v", got)
+	}
 }
 
 func TestReplacedTextsAreDropped(t *testing.T) {

@@ -55,8 +55,8 @@ func compile(query string) *pattern {
 	return p
 }
 
-// penalty rates a store's text from 1 (best) to 8, or returns 0 if a term is missing. It is the mean of the terms'
-// penalties, doubled if they do not stand in a row.
+// penalty rates a store's text from 1 (best) to 64, or returns 0 if a term is missing. It is the mean of the terms'
+// penalties, times 16 if they do not stand in a row.
 func (p *pattern) penalty(text []byte) float32 {
 	sum := 0
 	for _, term := range p.terms {
@@ -67,7 +67,7 @@ func (p *pattern) penalty(text []byte) float32 {
 		sum += n
 	}
 	if len(p.terms) > 1 && termPenalty(text, p.phrase) == 0 {
-		sum *= 2
+		sum *= 16
 	}
 	return float32(sum) / float32(len(p.terms))
 }
