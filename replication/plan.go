@@ -159,6 +159,8 @@ func (b *Plan) Apply(w *Write) (Result, error) {
 
 func (b *Plan) item(it *Item) (ItemResult, error) {
 	switch {
+	case it.If != nil && !b.meets(it):
+		return ItemResult{Status: StatusUnmet}, nil
 	case it.Queue != nil:
 		return b.update(it.Queue), nil
 	case it.Put != nil:

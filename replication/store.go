@@ -38,7 +38,8 @@ type Write struct {
 	Idempotency *Idempotency // nil: none
 }
 
-// Item is one thing to write; exactly one field is set, and its value has passed Validate and, for a store, Normalize.
+// Item is one thing to write; exactly one field besides If is set. Its value has passed Validate and, for a store,
+// Normalize.
 type Item struct {
 	Queue  *shortline.QueueUpdate
 	Put    *shortline.Store
@@ -49,6 +50,8 @@ type Item struct {
 	Use *shortline.KeyUse
 	// Usual keeps what is usual at a store, where that is newer than what is kept, and changes nothing else.
 	Usual *shortline.UsualUpdate
+	// If is the condition of a Put or a Delete; nil: none.
+	If *Condition
 }
 
 // Idempotency makes a Write safe to send again.
@@ -73,6 +76,7 @@ const (
 	StatusDeleted   Status = 4
 	StatusNotFound  Status = 5 // no such store, for Queue, Delete and Usual, or no such key, for Use
 	StatusQueue     Status = 6 // the queue update was looked at; ItemResult.Queue says what became of it
+	StatusUnmet     Status = 7 // Item.If does not hold: nothing was written
 )
 
 // ItemResult is the answer to one Item.

@@ -141,6 +141,7 @@ func TestForwardAnswersAsALocalWriteDoes(t *testing.T) {
 		{Items: newer},
 		{Items: newer},
 		{Items: []replication.Item{{Key: &key}}},
+		{Items: conditionalItems()},
 		{Items: []replication.Item{{Delete: "a"}}},
 		{Items: []replication.Item{{Delete: "a"}}},
 		{},
@@ -176,6 +177,15 @@ func itemsOfVersion3(id shortline.StoreID, t time.Time) []replication.Item {
 	}
 }
 
+// conditionalItems create and delete a store. The second and third are unmet.
+func conditionalItems() []replication.Item {
+	create := replication.Item{Put: &shortline.Store{ID: "b", Name: "B"},
+		If: &replication.Condition{NoneMatch: &replication.Revs{Any: true}}}
+	return []replication.Item{create, create,
+		{Delete: "b", If: &replication.Condition{Match: &replication.Revs{}}},
+		{Delete: "b", If: &replication.Condition{Match: &replication.Revs{List: []uint64{1}}}}}
+}
+
 // An older node of the primary region refuses what it does not know, each write alone, and whoever sent it is told why.
 func TestForwardToAnOlderNode(t *testing.T) {
 	at := time.Date(2026, 11, 23, 12, 0, 0, 0, time.UTC)
@@ -186,7 +196,8 @@ func TestForwardToAnOlderNode(t *testing.T) {
 		if err != nil {
 			return nil, err
 		}
-		for _, field := range []string{`"wait_s":600`, `"withdraw":true`, `"closed_until":"2026-11-23T12:00:00Z"`, `"closed_until":"0001-01-01T00:00:00Z"`, `"usual":{`} {
+		for _, field := range []string{`"wait_s":600`, `"withdraw":true`, `"closed_until":"2026-11-23T12:00:00Z"`, `"closed_until":"0001-01-01T00:00:00Z"`, `"usual":{`,
+			`"conditional":{`} {
 			body = bytes.ReplaceAll(body, []byte(field), []byte(strings.Replace(field, `"`, `"not_known_`, 1)))
 		}
 		again := signedRequest(t, body, time.Now())
@@ -199,7 +210,7 @@ func TestForwardToAnOlderNode(t *testing.T) {
 		return res, nil
 	}
 	f := startForwarder(t, newPeerList(PeerNode{"n1", "old"}), func(c *ForwarderConfig) { c.Transport = directly{"old": older} })
-	for i, it := range itemsOfVersion3("a", at) {
+	for i, it := range append(itemsOfVersion3("a", at), conditionalItems()...) {
 		_, _, err := f.Submit(t.Context(), replication.Write{Items: []replication.Item{it}})
 		if !errors.Is(err, ErrNoPrimary) || errors.Is(err, replication.ErrOutcomeUnknown) || !strings.Contains(err.Error(), "upgrade the nodes of the primary region") {
 			t.Errorf("item %d: %v", i, err)

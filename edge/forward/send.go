@@ -106,7 +106,11 @@ func (f *Forwarder) exchange(ctx context.Context, b *forwardBatch, left map[int]
 	return verdict{err: replication.ErrNotPrimary}, turned
 }
 
-// olderError says that a node of the primary region is too old for a write. It is ErrNoPrimary: once the nodes there are upgraded the write can be made.
+// ErrOlderPrimary says that a node of the primary region is too old for a write. It wraps ErrNoPrimary, because the
+// write can be made after an upgrade.
+var ErrOlderPrimary = fmt.Errorf("%w: its nodes need an upgrade", ErrNoPrimary)
+
+// olderError is ErrOlderPrimary with the node and the versions.
 type olderError struct {
 	node          string
 	speaks, needs int
@@ -117,7 +121,7 @@ func (e *olderError) Error() string {
 		e.node, e.speaks, e.needs)
 }
 
-func (*olderError) Unwrap() error { return ErrNoPrimary }
+func (*olderError) Unwrap() error { return ErrOlderPrimary }
 
 // deliver does with one write what its line of the answer says. speaks is the version of the node that answered.
 func (f *Forwarder) deliver(p *heldWrite, a *wireAnswer, node string, speaks int) {

@@ -55,6 +55,8 @@ type wireItem struct {
 	Key    *wireKey          `json:"key,omitempty"`
 	Use    *wireUse          `json:"use,omitempty"`   // since version 2
 	Usual  *wireUsual        `json:"usual,omitempty"` // since version 3
+
+	Conditional *wireConditional `json:"conditional,omitempty"` // since version 4
 }
 
 // wireUse is when an API key was used.
@@ -87,10 +89,12 @@ func versionOf(w *replication.Write) int {
 	for i := range w.Items {
 		it := &w.Items[i]
 		switch u := it.Queue; {
+		case it.If != nil:
+			return 4
 		case it.Usual != nil, u != nil && (u.WaitS != nil || u.Withdraw || u.ClosedUntil != nil):
-			return 3
+			needs = 3
 		case it.Use != nil:
-			needs = 2
+			needs = max(needs, 2)
 		}
 	}
 	return needs
@@ -168,6 +172,10 @@ func encodeWrite(w *replication.Write) ([]byte, error) {
 		Items: make([]wireItem, len(w.Items))}
 	for i, item := range w.Items {
 		it := &out.Items[i]
+		if item.If != nil {
+			it.Conditional = encodeConditional(item)
+			continue
+		}
 		it.Put, it.Delete = item.Put, item.Delete
 		if u := item.Queue; u != nil {
 			it.Queue = &wireUpdate{ID: u.ID, Length: u.Length, Delta: u.Delta, WaitS: u.WaitS, Withdraw: u.Withdraw, ClosedUntil: u.ClosedUntil}
@@ -293,15 +301,18 @@ func decodeHash(to *[32]byte, text string) error {
 
 func (it *wireItem) item() (replication.Item, error) {
 	set := 0
-	for _, there := range []bool{it.Queue != nil, it.Put != nil, it.Delete != "", it.Key != nil, it.Use != nil, it.Usual != nil} {
+	for _, there := range []bool{it.Queue != nil, it.Put != nil, it.Delete != "", it.Key != nil, it.Use != nil,
+		it.Usual != nil, it.Conditional != nil} {
 		if there {
 			set++
 		}
 	}
 	if set != 1 {
-		return replication.Item{}, fmt.Errorf("exactly one of queue, put, delete, key, use and usual is required; %d are there", set)
+		return replication.Item{}, fmt.Errorf("exactly one of queue, put, delete, key, use, usual and conditional is required; %d are there", set)
 	}
 	switch {
+	case it.Conditional != nil:
+		return it.Conditional.item()
 	case it.Queue != nil:
 		u := &shortline.QueueUpdate{ID: it.Queue.ID, Length: it.Queue.Length, Delta: it.Queue.Delta,
 			WaitS: it.Queue.WaitS, Withdraw: it.Queue.Withdraw, ClosedUntil: it.Queue.ClosedUntil}

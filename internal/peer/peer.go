@@ -24,9 +24,10 @@ import (
 )
 
 // The version that this binary speaks, and the lowest that a receiver of its messages must speak. Version 2 knows uses of API keys, version 3
-// notes of lines and reports that are no length; an older receiver refuses the one write that has them.
+// notes of lines and reports that are no length, version 4 conditional writes.
+// An older receiver refuses the one write that has them.
 const (
-	Version = 3
+	Version = 4
 	Needs   = 1
 )
 

@@ -224,7 +224,8 @@ func (c *commit) store(ctx context.Context) (replication.Token, error) {
 func (c *commit) showsOthers() bool {
 	for i := range c.results {
 		for _, it := range c.results[i].Items {
-			if it.Status == replication.StatusUnchanged || it.Status == replication.StatusNotFound || it.Queue != nil && (!it.Queue.Applied || it.Queue.Notes != nil) {
+			if it.Status == replication.StatusUnchanged || it.Status == replication.StatusNotFound ||
+				it.Status == replication.StatusUnmet || it.Queue != nil && (!it.Queue.Applied || it.Queue.Notes != nil) {
 				return true
 			}
 		}

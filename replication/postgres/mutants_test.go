@@ -101,7 +101,8 @@ var mutantsOfCommits = []mutants.Mutant{
 				`q.Queue(mutatedText(mutated, sqlLockRows, "FOR UPDATE", ""),`),
 			edit("recall.go", "if len(w.bodies) > 0 ||", "if mutated || len(w.bodies) > 0 ||"),
 		},
-		Tests: map[string]string{"TestContract/ConcurrentCommits": "_checks.go:", "TestContract/NotesStorm": "notes_checks.go:"},
+		Tests: map[string]string{"TestContract/ConcurrentCommits": "_checks.go:", "TestContract/NotesStorm": "notes_checks.go:",
+			"TestContract/RacingWriters": "the number of winners"},
 	},
 	{
 		Name: "a commit does not wait for a change of epoch",

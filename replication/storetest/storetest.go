@@ -36,6 +36,8 @@ func checks() []check {
 		{"Empty", checkEmpty},
 		{"Stores", checkStores},
 		{"StoreText", checkStoreText},
+		{"Conditions", checkConditions},
+		{"RacingWriters", checkConditionsRace},
 		{"LargeBatch", checkLargeBatch},
 		{"OneBatch", checkOneBatch},
 		{"Queues", checkQueues},
