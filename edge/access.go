@@ -137,7 +137,8 @@ func (s *Server) adminGuard(addr net.Addr) http.Handler {
 			w.Header()[headerRegion] = s.regionHeader
 			w.Header()[headerRequestID] = requestID(r.Header)
 			s.audit(r, "the admin port", w.Header()[headerRequestID][0], asAPIError(err).kind.status, asAPIError(err))
-			_ = writeProblem(w, r.Method == http.MethodHead, asAPIError(err))
+			_ = writeProblem(w, r, asAPIError(err))
+			linger(w, r)
 			return
 		}
 		if loopback && (r.Method == http.MethodGet || r.Method == http.MethodHead) && servesConsole(r.URL.Path) {

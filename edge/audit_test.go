@@ -66,12 +66,3 @@ func TestKeysEndAndDeedsAreWrittenDown(t *testing.T) {
 		}
 	}
 }
-
-// A body that is compressed is not unpacked, so that a small one cannot become a large one in memory.
-func TestCompressedBodiesAreRefused(t *testing.T) {
-	n := newTestNode(t)
-	bomb := "\x1f\x8b\x08\x00\x00\x00\x00\x00\x00\xff" + strings.Repeat("\x00", 1000)
-	for path, kind := range map[string]string{"/v1/queues": "application/json", "/v1/stores:import": "application/x-ndjson"} {
-		n.do(t, "POST", path, bomb, bearer(n.key), "Content-Encoding: gzip", "Content-Type: "+kind).wantProblem(t, 415, "unsupported-media-type")
-	}
-}

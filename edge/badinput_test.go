@@ -38,9 +38,9 @@ func TestBadQueries(t *testing.T) {
 		status      int
 		fields      string
 	}{
-		{"nothing", "", 400, "lat"},
+		{"nothing", "", 400, "lat lng"},
 		{"no longitude", "lat=1", 400, "lng"},
-		{"empty", "lat=&lng=", 400, "lat"},
+		{"empty", "lat=&lng=", 400, "lat lng"},
 		{"latitude too large", "lat=90.0001&lng=100", 422, "lat"},
 		{"both out of range", "lat=-91&lng=200", 422, "lat lng"},
 		{"longitude out of range", "lat=1&lng=-180.1", 422, "lng"},
@@ -75,7 +75,7 @@ func TestBadQueries(t *testing.T) {
 		{"limit huge", at + "limit=99999999999999999999", 400, "limit"},
 		{"several at once", "lat=91&lng=200&radius=0&limit=0&max_wait=-1&tag=&brand=", 422, "brand lat limit lng max_wait radius tag"},
 		{"unknown", at + "long=3", 400, "long"},
-		{"unknown in capitals", "LAT=1&lng=2", 400, "LAT"},
+		{"unknown in capitals", "LAT=1&lng=2", 400, "LAT lat"},
 		{"unknown without a name", at + "=3", 400, ""},
 		{"a long unknown name", at + strings.Repeat("x", 200) + "=3", 400, strings.Repeat("x", 40) + "…"},
 		{"lat twice", "lat=1&lat=1&lng=2", 400, "lat"},
@@ -97,10 +97,11 @@ func TestBadQueries(t *testing.T) {
 		{"consistency unknown", at + "consistency=quorum", 400, "consistency"},
 		{"consistency twice", at + "consistency=strong&consistency=strong", 400, "consistency"},
 		{"broken escape in a value", "lat=%zz&lng=2", 400, "lat"},
-		{"broken escape in a name", "%zz=1", 400, "query"},
+		{"broken escape in a name", "%zz=1", 400, "lat lng query"},
 		{"a name that is not UTF-8", at + "%ff=1", 400, "query"},
 		{"a value that is not UTF-8", at + "brand=%ff", 400, "brand"},
-		{"semicolons", "lat=1;lng=2", 400, "lat"},
+		{"semicolons", "lat=1;lng=2", 400, "lat lng"},
+		{"faults of every kind", "lat=x&radius=0&sort=x&speed=2&a=1&brand=%zz", 400, "a brand lat lng radius sort"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			rep := n.get(t, "/v1/nearby?"+c.query)
@@ -152,7 +153,7 @@ func TestBadBodies(t *testing.T) {
 		{"store: not UTF-8", store, "{\"name\":\"\xff\",\"lat\":1,\"lng\":1}", 400, "body"},
 		{"store: array", store, `[]`, 400, "body"},
 		{"store: number", store, `7`, 400, "body"},
-		{"store: null", store, `null`, 422, "lat lng"},
+		{"store: null", store, `null`, 422, "lat lng name"},
 		{"store: unknown field", store, `{"name":"x","lat":1,"lng":1,"colour":"red"}`, 400, "colour"},
 		{"store: unknown field of the address", store, `{"name":"x","lat":1,"lng":1,"address":{"planet":"Earth"}}`, 400, "planet"},
 		{"store: wrong type", store, `{"name":7,"lat":1,"lng":1}`, 422, "name"},
@@ -179,7 +180,7 @@ func TestBadBodies(t *testing.T) {
 		{"queue: an exponent beyond", queue, `{"length":1e400}`, 422, "length"},
 		{"queue: text", queue, `{"length":"7"}`, 422, "length"},
 		{"queue: beyond 64 bits", queue, `{"length":99999999999999999999}`, 422, "length"},
-		{"queue: unknown field", queue, `{"lenght":7}`, 400, "lenght"},
+		{"queue: unknown field", queue, `{"lenght":7}`, 400, "lenght length"},
 		{"queue: id in the body", queue, `{"id":"a","length":7}`, 400, "id"},
 		{"queue: array", queue, `[1]`, 422, "body"},
 		{"queue: syntax", queue, `{length:7}`, 400, "body"},
@@ -202,6 +203,14 @@ func TestBadBodies(t *testing.T) {
 		{"queues: an unknown field inside", queues, `{"updates":[{"id":"a","size":1}]}`, 400, "size"},
 		{"queues: an unknown field", queues, `{"update":[]}`, 400, "update"},
 		{"queues: too large", queues, `{"updates":[]` + strings.Repeat(" ", 1<<20) + `}`, 413, ""},
+		{"store: faults of every kind", store, `{"a":1,"b":1,"name":7,"lat":200,"hours":"soon","address":{"city":1}}`,
+			400, "a address.city b hours lat lng name"},
+		{"queue: faults of every kind", queue, `{"a":1,"delta":"1","observed_at":"x"}`, 400, "a delta observed_at"},
+		{"queue: a fault and trailing data", queue, `{"length":7.0}]`, 400, "body"},
+		{"queues: two wrong types", queues, `{"updates":[{"id":1},{"id":2}]}`, 422, "updates.id updates.id"},
+		{"taps: two", "POST /v1/stores/a/till", `{"taps":[{},{}]}`, 422, "taps[0] taps[1]"},
+		{"till keys: three", "POST /v1/till-keys", `{"stores":["x","y"],"seed":"x"}`, 422, "seed stores[0] stores[1]"},
+		{"keys: three", "POST /admin/v1/keys", `{"scopes":1,"expires_at":"x"}`, 400, "expires_at name scopes"},
 		{"keys: too large", "POST /admin/v1/keys", strings.Repeat(" ", 300<<10) + `{}`, 413, ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {

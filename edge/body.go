@@ -2,12 +2,13 @@ package edge
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
-	"strings"
+	"reflect"
 	"unicode/utf8"
 
 	"github.com/labstack/echo/v4"
@@ -23,19 +24,16 @@ func readBody(c echo.Context, limit int64) ([]byte, error) {
 	return readText(c, limit)
 }
 
-// readText reads a body of any type that is UTF-8, not empty, and of at most limit bytes.
+// readText reads a body of any type that is UTF-8, not empty, and of at most limit bytes once unpacked.
 func readText(c echo.Context, limit int64) ([]byte, error) {
-	r := c.Request()
-	if err := notCompressed(r); err != nil {
+	plain, err := unpackedBody(c, limit)
+	if err != nil {
 		return nil, err
 	}
-	body, err := io.ReadAll(http.MaxBytesReader(c.Response(), r.Body, limit))
-	var tooLarge *http.MaxBytesError
+	body, err := io.ReadAll(http.MaxBytesReader(nil, plain, limit))
 	switch {
-	case errors.As(err, &tooLarge):
-		return nil, err
 	case err != nil:
-		return nil, &apiError{kind: kindMalformed, detail: "the body ended before its time", cause: err}
+		return nil, brokenBody(c.Request(), err)
 	case len(bytes.TrimSpace(body)) == 0:
 		return nil, malformed("body", "is empty; a JSON object is required")
 	case !utf8.Valid(body):
@@ -44,7 +42,7 @@ func readText(c echo.Context, limit int64) ([]byte, error) {
 	return body, nil
 }
 
-// readJSON reads the body, one JSON object, into v. It also returns the body as it came.
+// readJSON reads the body, one JSON object, into v. It also returns the body's text.
 func readJSON(c echo.Context, limit int64, v any) ([]byte, error) {
 	body, err := readBody(c, limit)
 	if err != nil {
@@ -53,27 +51,26 @@ func readJSON(c echo.Context, limit int64, v any) ([]byte, error) {
 	return body, decode(body, v)
 }
 
-// notCompressed refuses bodies that would have to be unpacked, for nobody knows into how much.
-func notCompressed(r *http.Request) error {
-	if coding := r.Header.Get("Content-Encoding"); coding != "" && !strings.EqualFold(coding, "identity") {
-		return &apiError{kind: kindMedia, detail: fmt.Sprintf("the body is compressed (%s); send it as it is", clip(coding))}
-	}
-	return nil
-}
-
-// decode reads one JSON object and nothing else into v, naming what is unknown or of the wrong type.
+// decode reads one JSON object and nothing else into v. It names every member that is unknown or of the wrong type.
+// v has the other members then, so that the caller can check them too.
 func decode(body []byte, v any) error {
 	dec := json.NewDecoder(bytes.NewReader(body))
 	dec.DisallowUnknownFields()
 	err := dec.Decode(v)
-	if err == nil && dec.InputOffset() < int64(len(bytes.TrimRight(body, " \t\r\n"))) {
-		return malformed("body", "has more after the JSON object, at byte %d", dec.InputOffset())
+	if end := dec.InputOffset(); end > 0 && end < int64(len(bytes.TrimRight(body, " \t\r\n"))) {
+		return malformed("body", "has more after the JSON object, at byte %d", end)
 	}
-	return jsonProblem(err)
+	if err == nil {
+		return nil
+	}
+	mended, faults := mend(body, reflect.TypeOf(v))
+	if mended == nil {
+		return jsonProblem(err)
+	}
+	return cmp.Or(faults, jsonProblem(json.Unmarshal(mended, v)))
 }
 
-// jsonProblem puts an error of encoding/json into words that name the field: 422 for a value of the wrong type, 400 for
-// what is not JSON or not known here.
+// jsonProblem says why a body is no JSON object.
 func jsonProblem(err error) error {
 	var syntax *json.SyntaxError
 	var kind *json.UnmarshalTypeError
@@ -85,41 +82,9 @@ func jsonProblem(err error) error {
 	case errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, io.EOF):
 		return malformed("body", "is not JSON: it ends too early")
 	case errors.As(err, &kind):
-		field := strings.ReplaceAll(kind.Field, "QueueBody.", "") // the name of what is embedded means nothing to a client
-		if field == "" {
-			field = "body"
-		}
-		return invalid(field, "is a JSON %s; %s is required", kind.Value, jsonKind(kind.Type.String()))
-	}
-	if problem := unknownField(err); problem != nil {
-		return problem
+		return invalid("body", "%s", wrongType(kind))
 	}
 	return malformed("body", "cannot be read: %v", err)
-}
-
-// unknownField is the refusal of a member that encoding/json did not know, or nil; it has no error type for that.
-func unknownField(err error) error {
-	_, name, ok := strings.Cut(err.Error(), `unknown field "`)
-	if !ok {
-		return nil
-	}
-	return malformed(clip(strings.TrimSuffix(name, `"`)), "is not a field of this call")
-}
-
-func jsonKind(goType string) string {
-	switch {
-	case strings.HasPrefix(goType, "[]"):
-		return "an array"
-	case strings.Contains(goType, "int"):
-		return "a whole number"
-	case strings.Contains(goType, "float"):
-		return "a number"
-	case goType == "bool":
-		return "true or false"
-	case strings.HasSuffix(goType, "string"), strings.HasSuffix(goType, "StoreID"), strings.HasSuffix(goType, "Scope"):
-		return "a string"
-	}
-	return "an object"
 }
 
 // answer writes v as JSON with the token, if there is one.

@@ -2,6 +2,7 @@ package edge
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/shortline/shortline"
 )
@@ -11,8 +12,8 @@ const maxFaults = 100
 
 // joinFaults makes one refusal of several: 400 if any is, else 422. It returns nil if all are nil.
 //
-// An error that names a field hides what later errors say of it. An error that is not about single fields, such as a
-// body that cannot be read, is returned alone. So callers may go on checking after a fault.
+// An error that names a field hides what later errors say of it and of its elements. An error that is not about
+// single fields, such as an unreadable body, is returned alone. So callers may go on checking after a fault.
 func joinFaults(errs ...error) error {
 	var all []shortline.FieldError
 	unreadable := false
@@ -25,7 +26,8 @@ func joinFaults(errs ...error) error {
 			return err
 		}
 		for _, f := range e.errors {
-			same := func(o shortline.FieldError) bool { return o.Field == f.Field }
+			list, _, _ := strings.Cut(f.Field, "[")
+			same := func(o shortline.FieldError) bool { return o.Field == f.Field || o.Field == list }
 			if len(all) < maxFaults && !slices.ContainsFunc(earlier, same) {
 				all, unreadable = append(all, f), unreadable || e.kind == kindMalformed
 			}

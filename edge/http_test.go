@@ -34,7 +34,8 @@ func TestCORS(t *testing.T) {
 	}
 	for header, names := range map[string][]string{
 		"Access-Control-Allow-Methods": {"GET", "HEAD", "PUT", "POST", "DELETE"},
-		"Access-Control-Allow-Headers": {"Authorization", "Content-Type", "Idempotency-Key", "If-None-Match", "Shortline-Token", "X-Request-Id"},
+		"Access-Control-Allow-Headers": {"Authorization", "Content-Type", "Idempotency-Key", "If-None-Match", "Shortline-Token", "X-Request-Id",
+			"Last-Event-ID", "If-Match", "Content-Encoding", "traceparent", "tracestate", "sentry-trace", "baggage"},
 	} {
 		for _, name := range names {
 			if !strings.Contains(","+strings.ReplaceAll(rep.header.Get(header), " ", "")+",", ","+name+",") {
@@ -196,6 +197,18 @@ func TestRawRequests(t *testing.T) {
 		answer := n.raw(t, text)
 		if _, err := fmt.Sscanf(answer, "HTTP/1.%d %d", new(int), &status); err != nil || status >= 500 {
 			t.Errorf("%.60q: %.200q", text, answer)
+		}
+	}
+}
+
+func TestWebSocketRefusalsNameTheVersion(t *testing.T) {
+	n := newTestNode(t)
+	for status, header := range map[int]string{
+		426: "Sec-WebSocket-Version: 8", 400: "Sec-WebSocket-Version: 13", 401: bearer("wrong"),
+	} {
+		rep := n.with(t, n.plain, "GET", "/v1/live", "", "Upgrade: websocket", "Connection: Upgrade", header)
+		if rep.want(t, status).header.Get("Sec-WebSocket-Version") != "13" {
+			t.Errorf("a %d has the headers %v", status, rep.header)
 		}
 	}
 }

@@ -1,7 +1,6 @@
 package edge
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -196,7 +195,10 @@ func (s *Server) openImport(c echo.Context) (patientBody, storefile.Options, err
 	if _, err := s.allow(r, shortline.ScopeStoresWrite); err != nil {
 		return body, options, err
 	}
-	if err := cmp.Or(notCompressed(r), err); err != nil {
+	if err != nil {
+		return body, options, err
+	}
+	if body.body, err = unpackedBody(c, maxUnpacked); err != nil {
 		return body, options, err
 	}
 	if err := body.extend(); err != nil {

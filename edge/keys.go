@@ -40,16 +40,13 @@ type KeysAnswer struct {
 func (s *Server) createKey(c echo.Context) error {
 	r := c.Request()
 	var in KeyRequest
-	if _, err := readJSON(c, 256<<10, &in); err != nil {
+	_, err := readJSON(c, 256<<10, &in)
+	key, secret, badKey := shortline.NewKey(in.Name, in.Scopes, in.Stores, s.now())
+	expires, badExpiry := s.keyExpiry(in.ExpiresAt)
+	if err := joinFaults(err, badKey, badExpiry); err != nil {
 		return err
 	}
-	key, secret, err := shortline.NewKey(in.Name, in.Scopes, in.Stores, s.now())
-	if err != nil {
-		return err
-	}
-	if key.ExpiresAt, err = s.keyExpiry(in.ExpiresAt); err != nil {
-		return err
-	}
+	key.ExpiresAt = expires
 	_, token, err := s.submit(r.Context(), replication.Write{Items: []replication.Item{{Key: &key}}})
 	if err != nil {
 		return err
@@ -138,6 +135,9 @@ func (s *Server) listKeys(c echo.Context) error {
 // revokeKey ends a key for good. A key that was revoked before stays as it is.
 func (s *Server) revokeKey(c echo.Context, known *shortline.Key) error {
 	r := c.Request()
+	if err := checkUntagged(r.Header); err != nil {
+		return err
+	}
 	if known.RevokedAt != nil {
 		return s.answer(c, http.StatusOK, s.appliedToken(), known)
 	}

@@ -32,25 +32,14 @@ type listQuery struct {
 
 func parseList(raw string) (listQuery, error) {
 	q := listQuery{limit: defaultListed}
-	var faults []shortline.FieldError
 	cursor := ""
 	sent, err := parameters(raw, listParameters, "tag", func(name, value string) error {
-		err := q.set(name, value)
 		if name == "cursor" {
 			cursor = value
 		}
-		if isInvalid(err) {
-			faults = append(faults, asAPIError(err).errors...)
-			err = nil
-		}
-		return err
+		return q.set(name, value)
 	})
-	switch {
-	case err != nil:
-		return q, err
-	case len(faults) > 0:
-		return q, &shortline.InvalidError{Faults: faults}
-	case sent.has("cursor"):
+	if err == nil && sent.has("cursor") { // it depends on the filters
 		q.after, err = q.parseCursor(cursor)
 	}
 	return q, err

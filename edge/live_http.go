@@ -32,6 +32,10 @@ const (
 // liveSocket answers GET /v1/live.
 func (s *Server) liveSocket(c echo.Context) error {
 	r := c.Request()
+	c.Response().Header().Set("Sec-Websocket-Version", "13") // for refusals
+	if err := noParameters(r.URL.RawQuery); err != nil {
+		return err
+	}
 	offered := protocols(r.Header)
 	for _, p := range offered {
 		if key, ok := strings.CutPrefix(p, liveKeyProtocol); ok && r.Header.Get("Authorization") == "" {
@@ -51,6 +55,7 @@ func (s *Server) liveSocket(c echo.Context) error {
 		return err
 	}
 	h := c.Response().Header().Clone()
+	h.Del("Sec-Websocket-Version")
 	h.Set("Upgrade", "websocket")
 	h.Set("Connection", "Upgrade")
 	h.Set("Sec-Websocket-Accept", accept)
@@ -336,23 +341,13 @@ func parseLiveQuery(raw string) (liveOrder, error) {
 		}
 		return err
 	})
-	switch {
-	case err != nil:
-		return o, err
-	case sent.has("lat") != sent.has("lng"):
-		return o, malformed("lat", "and lng are required together")
-	case !sent.has("lat") && (sent.has("radius") || sent.has("limit")):
-		return o, malformed("lat", "is required beside radius and limit, and so is lng")
-	case !sent.has("lat") && !sent.has("store"):
-		return o, malformed("store", "is required, or lat and lng: what is to be followed")
-	}
-	if o.area = sent.has("lat"); o.area {
-		if err := shortline.CheckCoordinates("lat", o.at.Lat, "lng", o.at.Lng); err != nil {
-			return o, err
-		}
+	if o.area = sent.has("lat") || sent.has("lng") || sent.has("radius") || sent.has("limit"); o.area {
+		err = joinFaults(err, sent.place(o.at))
+	} else {
+		err = joinFaults(err, sent.require("store", "what is to be followed; or send lat and lng"))
 	}
 	if names != nil {
-		return o, o.setStores(names)
+		err = joinFaults(err, o.setStores(names))
 	}
-	return o, nil
+	return o, err
 }

@@ -41,95 +41,81 @@ func parseLive(payload []byte) (liveOrder, error) {
 	if len(bytes.TrimSpace(payload)) == 0 {
 		return liveOrder{}, malformed("body", "is empty; a JSON object such as {\"op\":\"ping\"} is required")
 	}
-	if err := decode(payload, &m); err != nil {
-		return liveOrder{}, err
-	}
-	o := liveOrder{op: m.Op, area: m.Lat != nil || m.Lng != nil, radius: defaultRadius, limit: defaultLimit}
-	switch m.Op {
-	case "subscribe", "unsubscribe":
-	case "ping":
-		if m.Stores != nil || o.area {
-			return o, malformed("op", "ping takes no other member")
-		}
-		return o, nil
-	case "":
-		return o, malformed("op", "is required: subscribe, unsubscribe or ping")
-	default:
-		return o, malformed("op", "%q is not one of subscribe, unsubscribe, ping", clip(m.Op))
-	}
-	if m.Stores != nil {
-		if err := o.setStores(*m.Stores); err != nil {
-			return o, err
-		}
-	}
-	if err := o.setArea(&m); err != nil {
+	err := decode(payload, &m)
+	o := liveOrder{op: m.Op, radius: defaultRadius, limit: defaultLimit}
+	o.area = m.Lat != nil || m.Lng != nil || m.Radius != nil || m.Limit != nil
+	if err = joinFaults(err, checkOp(m.Op, m.Stores != nil || o.area)); m.Op == "ping" {
 		return o, err
 	}
-	if m.Op == "subscribe" && o.ids == nil && !o.area {
-		return o, malformed("stores", "is required, or lat and lng: what is to be followed")
+	if m.Stores != nil {
+		err = joinFaults(err, o.setStores(*m.Stores))
 	}
-	if m.Token != "" {
-		var err error
-		if o.token, err = replication.ParseToken(m.Token); err != nil {
-			return o, malformed("token", "%v", err)
+	if o.area {
+		err = joinFaults(err, o.setArea(&m))
+	}
+	if o.hasMark = m.Token != ""; o.hasMark {
+		var bad error
+		if o.token, bad = replication.ParseToken(m.Token); bad != nil {
+			err = joinFaults(err, malformed("token", "%v", bad))
 		}
-		o.hasMark = true
 	}
-	return o, nil
+	return o, err
+}
+
+// checkOp checks the op of a message. subject tells whether the message names stores or a place.
+func checkOp(op string, subject bool) error {
+	switch {
+	case op == "":
+		return malformed("op", "is required: subscribe, unsubscribe or ping")
+	case op != "subscribe" && op != "unsubscribe" && op != "ping":
+		return malformed("op", "%q is not one of subscribe, unsubscribe, ping", clip(op))
+	case op == "ping" && subject:
+		return malformed("op", "ping takes no other member")
+	case op == "subscribe" && !subject:
+		return malformed("stores", "is required, or lat and lng: what is to be followed")
+	}
+	return nil
 }
 
 func (o *liveOrder) setStores(names []string) error {
 	if len(names) > maxStoresAtOnce {
 		return invalid("stores", "has %d entries; at most %d fit into one message, send several", len(names), maxStoresAtOnce)
 	}
+	var faults []error
 	o.ids = make([]shortline.StoreID, 0, len(names))
 	for i, name := range names {
-		id, err := shortline.ParseStoreID(name)
-		if err != nil {
-			return invalid(fmt.Sprintf("stores[%d]", i), "%v", err)
-		}
-		if !slices.Contains(o.ids, id) {
+		if id, err := shortline.ParseStoreID(name); err != nil {
+			faults = append(faults, invalid(fmt.Sprintf("stores[%d]", i), "%v", err))
+		} else if !slices.Contains(o.ids, id) {
 			o.ids = append(o.ids, id)
 		}
 	}
-	return nil
+	return joinFaults(faults...)
 }
 
 func (o *liveOrder) setArea(m *liveMessage) error {
-	if !o.area {
-		if m.Radius != nil || m.Limit != nil {
-			return malformed("lat", "is required beside radius and limit, and so is lng")
+	var faults []error
+	degrees := func(name string, v *float64) float64 {
+		if v == nil {
+			faults = append(faults, malformed(name, "is required to follow a place"))
+			return 0
 		}
-		return nil
+		return *v
 	}
-	if m.Lat == nil {
-		return malformed("lat", "is required beside lng")
-	}
-	if m.Lng == nil {
-		return malformed("lng", "is required beside lat")
-	}
-	o.at = geo.Point{Lat: *m.Lat, Lng: *m.Lng}
-	if err := shortline.CheckCoordinates("lat", o.at.Lat, "lng", o.at.Lng); err != nil {
-		return err
-	}
+	o.at = geo.Point{Lat: degrees("lat", m.Lat), Lng: degrees("lng", m.Lng)}
+	faults = append(faults, shortline.CheckCoordinates("lat", o.at.Lat, "lng", o.at.Lng))
 	if text := string(m.Radius); text != "" && text != "null" {
-		if text[0] == '"' {
-			if err := json.Unmarshal(m.Radius, &text); err != nil {
-				return malformed("radius", "cannot be read: %v", err)
-			}
-		}
-		var err error
-		if o.radius, err = parseRadius(text); err != nil {
-			return err
-		}
+		_ = json.Unmarshal(m.Radius, &text) // a string loses its quotes; a number stays as it is
+		radius, err := parseRadius(text)
+		o.radius, faults = radius, append(faults, err)
 	}
 	if m.Limit != nil {
 		o.limit = *m.Limit
 	}
 	if o.limit < 1 || o.limit > maxLimit {
-		return invalid("limit", "%d is not between 1 and %d", o.limit, maxLimit)
+		faults = append(faults, invalid("limit", "%d is not between 1 and %d", o.limit, maxLimit))
 	}
-	return nil
+	return joinFaults(faults...)
 }
 
 // obey does what a message asks for.

@@ -51,6 +51,9 @@ func (s *Server) observe(next echo.HandlerFunc) echo.HandlerFunc {
 		if s.log.Enabled(r.Context(), slog.LevelDebug) {
 			s.log.DebugContext(r.Context(), "request", "request_id", id[0], "method", r.Method, "path", r.URL.Path, "status", w.Status, "bytes", w.Size, "seconds", time.Since(start).Seconds(), "client", c.RealIP())
 		}
+		if err != nil && w.Committed && w.Status >= 400 {
+			linger(w.Writer, r)
+		}
 		return nil
 	}
 }
@@ -80,7 +83,7 @@ func (s *Server) fail(c echo.Context, id string, err error) {
 	if c.Response().Committed {
 		return
 	}
-	if werr := writeProblem(c.Response(), r.Method == http.MethodHead, problem); werr != nil {
+	if werr := writeProblem(c.Response(), r, problem); werr != nil {
 		s.log.DebugContext(r.Context(), "answer not delivered", "request_id", id, "err", werr)
 	}
 }

@@ -250,6 +250,7 @@ func (r *route) operation(registry huma.Registry) *huma.Operation {
 			headers["WWW-Authenticate"] = &huma.Param{Description: "How to send the API key", Schema: &huma.Schema{Type: huma.TypeString}}
 		case http.StatusUpgradeRequired:
 			headers["Upgrade"] = &huma.Param{Description: "`websocket`", Schema: &huma.Schema{Type: huma.TypeString}}
+			headers["Sec-WebSocket-Version"] = &huma.Param{Description: "`13`", Schema: &huma.Schema{Type: huma.TypeString}}
 		case http.StatusTooManyRequests:
 			headers["RateLimit"] = &huma.Param{Description: "What is left of the limit, and in how many seconds there is more", Schema: &huma.Schema{Type: huma.TypeString}}
 			headers["RateLimit-Policy"] = &huma.Param{Description: "The limit: so many requests in so many seconds", Schema: &huma.Schema{Type: huma.TypeString}}

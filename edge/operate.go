@@ -145,10 +145,9 @@ func (s *Server) readVerb(c echo.Context, name regions.VerbName) (regions.Verb, 
 	default:
 		into = plain
 	}
+	var err error
 	if c.Request().ContentLength != 0 {
-		if _, err := readJSON(c, 64<<10, into); err != nil {
-			return regions.Verb{}, err
-		}
+		_, err = readJSON(c, 64<<10, into)
 	}
 	v := regions.Verb{Verb: name, Region: regions.ID(pathParam(c, "region")), By: s.whoAsks(c), Reason: strings.TrimSpace(plain.Reason), DryRun: plain.DryRun, Force: plain.Force, Confirm: plain.Confirm}
 	switch {
@@ -157,15 +156,16 @@ func (s *Server) readVerb(c echo.Context, name regions.VerbName) (regions.Verb, 
 	case over != nil:
 		v.To, v.AllowDataLoss = over.To, over.AllowDataLoss
 	}
-	switch {
-	case len(v.Reason) > 500:
-		return v, invalid("reason", "is longer than 500 characters")
-	case len(v.Force) > 20:
-		return v, invalid("force", "names more than 20 rules")
-	case (to != nil || over != nil) && v.To == "":
-		return v, invalid("to", "is missing; name the region that is to become primary")
+	if len(v.Reason) > 500 {
+		err = joinFaults(err, invalid("reason", "is longer than 500 characters"))
 	}
-	return v, nil
+	if len(v.Force) > 20 {
+		err = joinFaults(err, invalid("force", "names more than 20 rules"))
+	}
+	if (to != nil || over != nil) && v.To == "" {
+		err = joinFaults(err, invalid("to", "is missing; name the region that is to become primary"))
+	}
+	return v, err
 }
 
 // whoAsks is for the history.

@@ -11,11 +11,21 @@ var (
 	originHeader = []string{"Origin"}
 
 	cors = middleware.CORSWithConfig(middleware.CORSConfig{
-		AllowOrigins:  []string{"*"},
-		AllowMethods:  []string{http.MethodGet, http.MethodHead, http.MethodPut, http.MethodPost, http.MethodDelete},
-		AllowHeaders:  []string{"Authorization", "Content-Type", "Idempotency-Key", "If-None-Match", headerToken, headerRequestID},
-		ExposeHeaders: []string{headerToken, headerRegion, headerRequestID, "ETag", "Retry-After", headerRateLimit, headerRatePolicy, "Idempotent-Replayed", headerNearest, headerNearestURL},
-		MaxAge:        3600,
+		AllowOrigins: []string{"*"},
+		AllowMethods: []string{http.MethodGet, http.MethodHead, http.MethodPut, http.MethodPost, http.MethodDelete},
+		// A list, not "*": a page must not set the headers that a node believes of its proxies.
+		AllowHeaders: []string{"Authorization", "Content-Type", "Content-Encoding", "Idempotency-Key", "Last-Event-ID",
+			"If-Match", "If-None-Match", "If-Modified-Since", "If-Range", "Range", "Cache-Control", "Pragma",
+			"Accept", "User-Agent", "X-Requested-With", headerToken, headerRequestID, "X-Correlation-Id",
+			// Tracing libraries add these to every request of a page.
+			"traceparent", "tracestate", "baggage", "sentry-trace", "newrelic", "uber-trace-id", "X-Amzn-Trace-Id",
+			"b3", "X-B3-TraceId", "X-B3-SpanId", "X-B3-ParentSpanId", "X-B3-Sampled", "X-B3-Flags",
+			"X-Datadog-Trace-Id", "X-Datadog-Parent-Id", "X-Datadog-Origin", "X-Datadog-Sampling-Priority",
+			"X-Cloud-Trace-Context", "Request-Id", "Request-Context"},
+		ExposeHeaders: []string{headerToken, headerRegion, headerRequestID, "ETag", "Location", "Retry-After",
+			"WWW-Authenticate", headerRateLimit, headerRatePolicy, "Idempotent-Replayed", headerNearest,
+			headerNearestURL, headerRelayed},
+		MaxAge: 3600,
 	})
 )
 

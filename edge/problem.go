@@ -2,7 +2,6 @@ package edge
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -46,6 +45,7 @@ var (
 	kindNotFound           = problemKind{"not-found", 404, "Not found", "Check the id and the path."}
 	kindMethod             = problemKind{"method-not-allowed", 405, "Method not allowed", "The header Allow names the methods that this path has."}
 	kindTokenLost          = problemKind{"token-lost", 409, "The token's write is lost", "What the token stands for is not in this history and never will be. Drop the token and read again."}
+	kindPrecondition       = problemKind{"precondition-failed", 412, "If-Match or If-None-Match does not hold", "Nothing was written. Read the store again, redo your change, and send it with the new ETag."}
 	kindUpgrade            = problemKind{"upgrade-required", 426, "A WebSocket is needed", "Open it as a WebSocket (ws:// or wss://), version 13; or use GET /v1/live/sse, which is plain HTTP."}
 	kindTooManyConnections = problemKind{"too-many-connections", 429, "Too many live connections", "Close some, or follow more stores on each."}
 	kindTooManyMessages    = problemKind{"too-many-messages", 429, "Too many messages on a live connection", "Send fewer: up to 200 stores fit into one message."}
@@ -68,7 +68,7 @@ var (
 // problemKinds lists every kind, for the documentation.
 func problemKinds() []problemKind {
 	return []problemKind{kindMalformed, kindInvalid, kindUnauthorized, kindForbidden, kindNotFound, kindMethod, kindTokenLost, kindUpgrade, kindTooManyConnections, kindTooManyMessages, kindRateLimited, kindTooLarge,
-		kindMedia, kindIdempotency, kindInternal, kindOverloaded, kindNotReady, kindBehind, kindStoreUnavailable, kindTimeout, kindNoPrimary, kindRefused, kindNoLeader, kindUnknown}
+		kindPrecondition, kindMedia, kindIdempotency, kindInternal, kindOverloaded, kindNotReady, kindBehind, kindStoreUnavailable, kindTimeout, kindNoPrimary, kindRefused, kindNoLeader, kindUnknown}
 }
 
 // apiError is an error with a problem of its own.
@@ -132,6 +132,9 @@ func asAPIError(err error) *apiError {
 		return &apiError{kind: kindTooLarge, detail: err.Error()}
 	case errors.Is(err, replication.ErrOutcomeUnknown):
 		return &apiError{kind: kindUnknown, detail: "the write may or may not have been committed; retry with the same Idempotency-Key", cause: err}
+	case errors.Is(err, forward.ErrOlderPrimary):
+		return &apiError{kind: kindNoPrimary, retryAfter: time.Second, cause: err,
+			detail: "the primary region needs an upgrade before it can take this kind of write; nothing was written"}
 	case errors.Is(err, forward.ErrNoPrimary), errors.Is(err, replication.ErrNotPrimary):
 		return &apiError{kind: kindNoPrimary, detail: "no node of the primary region took the write in time; nothing was written", retryAfter: time.Second, cause: err}
 	case errors.Is(err, replication.ErrIdempotencyMismatch):
@@ -170,8 +173,10 @@ func fromEcho(err *echo.HTTPError) *apiError {
 }
 
 // writeProblem answers with the problem that err stands for.
-func writeProblem(w http.ResponseWriter, head bool, e *apiError) error {
-	h := w.Header()
+func writeProblem(w http.ResponseWriter, r *http.Request, e *apiError) error {
+	h, body := w.Header(), append(appendJSON(nil, e.problem()), '\n')
+	prepareLinger(h, r)
+	h.Set("Content-Length", strconv.Itoa(len(body)))
 	h.Set("Content-Type", "application/problem+json")
 	h.Set("Cache-Control", "no-store")
 	h.Del("ETag")
@@ -182,8 +187,9 @@ func writeProblem(w http.ResponseWriter, head bool, e *apiError) error {
 		h.Set("WWW-Authenticate", `Bearer realm="shortline"`)
 	}
 	w.WriteHeader(e.kind.status)
-	if head {
+	if r.Method == http.MethodHead {
 		return nil
 	}
-	return json.NewEncoder(w).Encode(e.problem())
+	_, err := w.Write(body)
+	return err
 }

@@ -51,7 +51,7 @@ func (g given) place(p geo.Point) error {
 }
 
 // parameters calls set with every parameter of a raw query, in order, decoded. It refuses those that are not known, and
-// those that come again, save the one named many.
+// those that come again, save the one named many. It goes on after a fault, and the error names all of them.
 func parameters(raw string, known []string, many string, set func(name, value string) error) (given, error) {
 	g := given{known: known}
 	err := eachParameter(raw, func(name, value string) error {
@@ -73,31 +73,32 @@ func parameters(raw string, known []string, many string, set func(name, value st
 // eachParameter is parameters for whatever is sent. It goes without the map that net/url would make, because nearby is
 // asked more often than everything else together.
 func eachParameter(raw string, set func(name, value string) error) error {
-	for raw != "" {
+	var faults []error
+	for raw != "" && len(faults) < maxFaults {
 		var pair string
-		pair, raw, _ = strings.Cut(raw, "&")
-		if pair == "" {
+		if pair, raw, _ = strings.Cut(raw, "&"); pair == "" {
 			continue
 		}
 		name, value, _ := strings.Cut(pair, "=")
-		name, err := unescape(name)
+		name, badName := unescape(name)
+		value, err := unescape(value)
+		switch {
+		case badName != nil:
+			err = malformed("query", "%q is not properly encoded; encode special characters as %%XX", clip(pair))
+		case err != nil:
+			err = malformed(clip(name), "the value is not properly encoded; encode special characters as %%XX")
+		case !utf8.ValidString(name):
+			err = malformed("query", "%q is not valid UTF-8", clip(pair))
+		case !utf8.ValidString(value):
+			err = malformed(clip(name), "the value is not valid UTF-8")
+		default:
+			err = set(name, value)
+		}
 		if err != nil {
-			return malformed("query", "%q is not properly encoded; encode special characters as %%XX", clip(pair))
-		}
-		if value, err = unescape(value); err != nil {
-			return malformed(clip(name), "the value is not properly encoded; encode special characters as %%XX")
-		}
-		if !utf8.ValidString(name) {
-			return malformed("query", "%q is not valid UTF-8", clip(pair))
-		}
-		if !utf8.ValidString(value) {
-			return malformed(clip(name), "the value is not valid UTF-8")
-		}
-		if err := set(name, value); err != nil {
-			return err
+			faults = append(faults, err)
 		}
 	}
-	return nil
+	return joinFaults(faults...)
 }
 
 func unescape(s string) (string, error) {
@@ -141,11 +142,23 @@ func bare(next echo.HandlerFunc) echo.HandlerFunc {
 	}
 }
 
+// wholeNumber reads 7, 7.0 and 7e0 alike, as JSON Schema does.
+func wholeNumber(text string) (int, bool) {
+	if n, err := strconv.Atoi(text); err == nil {
+		return n, true
+	}
+	v, err := strconv.ParseFloat(text, 64)
+	if err != nil || notDecimal(text) || v != math.Trunc(v) || math.Abs(v) > 1<<53 {
+		return 0, false
+	}
+	return int(v), true
+}
+
 // parseWhole reads a whole number between low and high.
 func parseWhole(name, value string, low, high int) (int, error) {
-	n, err := strconv.Atoi(value)
+	n, whole := wholeNumber(value)
 	switch {
-	case err != nil:
+	case !whole:
 		return 0, malformed(name, "%q is not a whole number", clip(value))
 	case n < low || n > high:
 		return 0, invalid(name, "%d is not between %d and %d", n, low, high)
@@ -195,13 +208,10 @@ type nearbyQuery struct {
 	future    time.Time // the time asked about; zero: now
 }
 
-// parseNearby reads and checks a raw query. The error names every parameter at fault that could be told before the first
-// one that cannot be read.
+// parseNearby reads and checks a raw query. The error names every parameter at fault.
 func parseNearby(raw string, now time.Time) (nearbyQuery, error) {
 	q := nearbyQuery{radius: defaultRadius, limit: defaultLimit, maxWait: -1, fields: allFields, speed: defaultSpeed}
-	var cursorText string
-	var faults []shortline.FieldError
-	fault := func(err error) { faults = append(faults, asAPIError(err).errors...) }
+	sortKnown := true
 	sent, err := parameters(raw, nearbyParameters, "tag", func(name, value string) (err error) {
 		switch name {
 		case "lat":
@@ -213,37 +223,37 @@ func parseNearby(raw string, now time.Time) (nearbyQuery, error) {
 		case "limit":
 			q.limit, err = parseWhole(name, value, 1, maxLimit)
 		case "sort":
-			rank, ok := rankingNames[value]
-			if !ok {
+			if q.rank, sortKnown = rankingNames[value]; !sortKnown {
 				return malformed(name, "%q is not one of distance, wait, fastest", clip(value))
 			}
-			q.rank = rank
 		case "open_now":
 			q.openNow, err = parseBool(name, value)
 		case "closed":
 			q.notClosed, err = parseBool(name, value)
 			q.notClosed = !q.notClosed
 		case "max_wait":
-			if q.maxWait, err = strconv.Atoi(value); err != nil {
+			var whole bool
+			if q.maxWait, whole = wholeNumber(value); !whole {
 				return malformed(name, "%q is not a whole number of seconds", clip(value))
 			}
 			if q.maxWait < 0 {
-				fault(invalid(name, "%d seconds is less than nothing", q.maxWait))
+				return invalid(name, "%d seconds is less than nothing", q.maxWait)
 			}
 		case "tag":
 			if value == "" || len(value) > shortline.MaxTagBytes {
-				fault(invalid(name, "must have 1 to %d bytes", shortline.MaxTagBytes))
+				return invalid(name, "must have 1 to %d bytes", shortline.MaxTagBytes)
 			}
 			if q.tags = append(q.tags, value); len(q.tags) > maxTagFilters {
 				return malformed(name, "is given more than %d times", maxTagFilters)
 			}
 		case "brand":
 			if value == "" || len(value) > shortline.MaxTextBytes {
-				fault(invalid(name, "must have 1 to %d bytes", shortline.MaxTextBytes))
+				return invalid(name, "must have 1 to %d bytes", shortline.MaxTextBytes)
 			}
 			q.brand = strings.ToLower(value)
 		case "cursor":
-			q.after, cursorText = true, value
+			q.after = true
+			q.cursor, err = parseCursor(value)
 		case "fields":
 			q.fields, err = parseFields(value)
 		case "consistency":
@@ -253,43 +263,16 @@ func parseNearby(raw string, now time.Time) (nearbyQuery, error) {
 		case "speed":
 			q.speed, err = parseSpeed(value)
 		}
-		if isInvalid(err) {
-			fault(err)
-			err = nil
-		}
 		return err
 	})
-	if err != nil {
-		return q, err
+	err = joinFaults(err, sent.place(q.at))
+	if sortKnown && q.rank != byFastest && sent.has("speed") {
+		err = joinFaults(err, invalid("speed", "is for sort=fastest alone"))
 	}
-	if !sent.has("lat") {
-		return q, malformed("lat", "is required: the latitude in degrees, such as lat=40.7580")
+	if err == nil && q.after && q.cursor.query != q.fingerprint() {
+		err = malformed("cursor", "is of another query; send it with the same lat, lng, radius and filters as the page before")
 	}
-	if !sent.has("lng") {
-		return q, malformed("lng", "is required: the longitude in degrees, such as lng=-73.9855")
-	}
-	if err := shortline.CheckCoordinates("lat", q.at.Lat, "lng", q.at.Lng); err != nil {
-		fault(err)
-	}
-	if q.rank != byFastest && sent.has("speed") {
-		fault(invalid("speed", "is for sort=fastest alone"))
-	}
-	if len(faults) > 0 {
-		return q, &shortline.InvalidError{Faults: faults}
-	}
-	if q.after {
-		if q.cursor, err = parseCursor(cursorText); err != nil {
-			return q, err
-		}
-		if q.cursor.query != q.fingerprint() {
-			return q, malformed("cursor", "is of another query; send it with the same lat, lng, radius and filters as the page before")
-		}
-	}
-	return q, nil
-}
-
-func isInvalid(err error) bool {
-	return err != nil && asAPIError(err).kind.status == kindInvalid.status
+	return q, err
 }
 
 func parseNumber(name, value string) (float64, error) {
@@ -311,7 +294,7 @@ func notDecimal(s string) bool {
 }
 
 func parseBool(name, value string) (bool, error) {
-	switch value {
+	switch strings.ToLower(value) {
 	case "true", "1":
 		return true, nil
 	case "false", "0":

@@ -146,21 +146,17 @@ func parseTime(name, value string) (time.Time, error) {
 func (b QueueBody) update(id shortline.StoreID, endOfDay func(shortline.StoreID) time.Time) (u shortline.QueueUpdate, err error) {
 	u = shortline.QueueUpdate{ID: id, Length: b.Length.People, Withdraw: b.Length.Null, Delta: b.Delta, WaitS: b.WaitS}
 	if b.ObservedAt != nil {
-		if u.ObservedAt, err = parseTime("observed_at", *b.ObservedAt); err != nil {
-			return u, err
-		}
+		u.ObservedAt, err = parseTime("observed_at", *b.ObservedAt)
 	}
+	var badUntil error
 	if b.ClosedUntil != nil {
 		until := endOfDay(id)
 		if *b.ClosedUntil != "today" {
-			until, err = parseTime("closed_until", *b.ClosedUntil)
+			until, badUntil = parseTime("closed_until", *b.ClosedUntil)
 		}
 		u.ClosedUntil = &until
 	}
-	if err != nil {
-		return u, err
-	}
-	return u, u.Validate()
+	return u, joinFaults(err, badUntil, u.Validate())
 }
 
 // endOfDay is when today is over at a store: at midnight on its clock, or when it closes, if it is open then.
@@ -191,15 +187,9 @@ func (s *Server) postQueue(c echo.Context) error {
 	}
 	var in QueueBody
 	body, err := readJSON(c, maxQueueBody, &in)
-	if err != nil {
-		return err
-	}
-	update, err := in.update(id, s.endOfDay)
-	if err != nil {
-		return err
-	}
-	idem, err := idempotency(r, key, body)
-	if err != nil {
+	update, badUpdate := in.update(id, s.endOfDay)
+	idem, badKey := idempotency(r, key, body)
+	if err := joinFaults(err, badUpdate, badKey); err != nil {
 		return err
 	}
 	res, token, err := s.report(r.Context(), replication.Write{Items: []replication.Item{{Queue: &update}}, Idempotency: idem})

@@ -34,6 +34,7 @@ func acceptForm(next echo.HandlerFunc) echo.HandlerFunc {
 			}
 		}
 		r.Header.Set("Content-Type", echo.MIMEApplicationJSON)
+		r.Header.Del("Content-Encoding")
 		r.Body = io.NopCloser(bytes.NewReader(body))
 		return next(c)
 	}

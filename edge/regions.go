@@ -201,17 +201,10 @@ func parseRoutePlace(raw string) (*geo.Point, error) {
 		}
 		return err
 	})
-	switch {
-	case err != nil:
+	if sent.bits == 0 {
 		return nil, err
-	case sent.bits == 0:
-		return nil, nil
-	case !sent.has("lat"):
-		return nil, malformed("lat", "is required with lng: the latitude in degrees, such as lat=40.7580")
-	case !sent.has("lng"):
-		return nil, malformed("lng", "is required with lat: the longitude in degrees, such as lng=-73.9855")
 	}
-	if err := shortline.CheckCoordinates("lat", p.Lat, "lng", p.Lng); err != nil {
+	if err := joinFaults(err, sent.place(p)); err != nil {
 		return nil, err
 	}
 	return &p, nil

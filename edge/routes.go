@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	aboutETag   = "Of the store as it is; send it back as If-None-Match"
+	aboutETag   = "Of the store as it is; send it back as If-None-Match, or as If-Match of a write"
 	aboutReplay = "`true` where this is the answer to an earlier request with the same Idempotency-Key"
 )
 
@@ -40,14 +40,14 @@ func (s *Server) publicRoutes() []route {
 			description: "The whole store is replaced. `id` in the body may be left out; `name`, `lat` and `lng` are required. `hours` may be written as people write them " +
 				"(`Mon-Fri 9am-5pm`); the answer has them as they were understood. What GET answered can be sent back: `open`, `opens_at` and `closes_at` are passed over.",
 			answer: StoreAnswer{}, also: map[int]string{201: "Created"}, headers: map[string]string{"ETag": aboutETag, "Location": "Of a store that was created: its path"},
-			token: true, problems: writeProblems(kindTooLarge, kindMedia)}},
+			params: conditionParams(), token: true, problems: writeProblems(kindTooLarge, kindMedia, kindPrecondition)}},
 		{http.MethodDelete, "/v1/stores/:id", s.deleteStore, operation{
 			id: "deleteStore", tag: "Stores", summary: "Delete a store and its queue", scope: shortline.ScopeStoresWrite, status: 204, token: true,
-			problems: writeProblems(kindNotFound)}},
+			params: conditionParams(), problems: writeProblems(kindNotFound, kindPrecondition)}},
 		{http.MethodPost, `/v1/stores\:import`, s.importStores, operation{
 			id: "importStores", tag: "Stores", summary: "Import many stores", params: importParams(), body: importBody(), scope: shortline.ScopeStoresWrite,
-			description: "The body is read and committed as it arrives and may be of any length. A bad row is rejected, named with its line, and the others go in. Sending the same file again changes nothing. If the import ends with an error, the rows before stay.",
-			answer:      ImportAnswer{}, token: true, problems: writeProblems(kindMedia)}},
+			description: "The body is read and committed as it arrives and may be of any length; with gzip it may unpack to 1 GiB. A bad row is rejected, named with its line, and the others go in. Sending the same file again changes nothing. If the import ends with an error, the rows before stay.",
+			answer:      ImportAnswer{}, token: true, problems: writeProblems(kindMedia, kindTooLarge)}},
 		{http.MethodGet, "/v1/stores/:id/queue", s.getQueue, operation{
 			id: "getQueue", tag: "Queues", summary: "The live queue of a store", params: []*huma.Param{consistencyParam()},
 			answer: QueueState{}, token: true, problems: []problemKind{kindMalformed, kindInvalid, kindUnauthorized, kindForbidden, kindNotFound, kindTokenLost, kindNotReady, kindBehind}}},
@@ -77,7 +77,7 @@ func (s *Server) publicRoutes() []route {
 			id: "getAccuracy", tag: "Insight", summary: "How good the forecasts have been",
 			description: "The node keeps replaying the past of stores drawn at random: what was forecast with what was known before, against what came, beside two forecasts that need no model.",
 			answer:      AccuracyAnswer{}, headers: map[string]string{"Cache-Control": "May be kept for a minute"}, problems: []problemKind{kindMalformed, kindUnauthorized, kindForbidden}}},
-		{http.MethodGet, "/v1/live", bare(s.liveSocket), operation{
+		{http.MethodGet, "/v1/live", s.liveSocket, operation{
 			id: "live", tag: "Live", summary: "Follow queues over a WebSocket", status: 101, description: aboutLive, params: liveSocketParams(),
 			headers:  map[string]string{"Upgrade": "`websocket`", "Connection": "`Upgrade`", "Sec-WebSocket-Accept": "As RFC 6455 has it", "Sec-WebSocket-Protocol": "`shortline`, where it was offered"},
 			problems: []problemKind{kindMalformed, kindUpgrade, kindUnauthorized, kindForbidden, kindTooManyConnections, kindNotReady}}},
@@ -124,7 +124,7 @@ func (s *Server) adminRoutes(let echo.MiddlewareFunc) []route {
 			answer:      NewKeyAnswer{}, status: 201, token: true, problems: writeProblems(kindNotFound, kindTooLarge, kindMedia)}},
 		{http.MethodDelete, "/admin/v1/keys/:id", guard(s.withKey(anyKey, s.revokeKey)), operation{
 			id: "revokeKey", tag: "Service", summary: "Revoke an API key", scope: shortline.ScopeAdmin,
-			answer: shortline.Key{}, token: true, problems: writeProblems(kindNotFound)}},
+			answer: shortline.Key{}, token: true, problems: writeProblems(kindNotFound, kindPrecondition)}},
 	}...)
 }
 

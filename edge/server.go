@@ -294,7 +294,7 @@ func (s *Server) newEcho() *echo.Echo {
 	e.Use(s.secure)
 	e.HTTPErrorHandler = func(err error, c echo.Context) {
 		if !c.Response().Committed {
-			_ = writeProblem(c.Response(), c.Request().Method == http.MethodHead, asAPIError(err))
+			_ = writeProblem(c.Response(), c.Request(), asAPIError(err))
 		}
 	}
 	return e

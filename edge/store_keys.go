@@ -61,7 +61,7 @@ func (s *Server) tillKeyRoutes() []route {
 			problems: writeProblems(kindNotFound, kindTooLarge, kindMedia)}},
 		{http.MethodDelete, "/v1/till-keys/:id", guard(s.withKey(tillKey, s.revokeKey)), operation{
 			id: "revokeTillKey", tag: "Stores", summary: "Revoke a till key", scope: scope,
-			answer: shortline.Key{}, token: true, problems: writeProblems(kindNotFound)}},
+			answer: shortline.Key{}, token: true, problems: writeProblems(kindNotFound, kindPrecondition)}},
 	}
 }
 
@@ -76,15 +76,12 @@ func (s *Server) createTillKeys(c echo.Context) error {
 	if _, err := readJSON(c, 256<<10, &in); err != nil {
 		return err
 	}
-	expires, err := s.keyExpiry(in.ExpiresAt)
-	if err != nil {
-		return err
-	}
+	expires, badExpiry := s.keyExpiry(in.ExpiresAt)
 	pos, err := s.readAllowed(r, consistencyStrong) // the stores may have come through another node a moment ago
 	if err != nil {
 		return err
 	}
-	if err := in.check(pos.state); err != nil {
+	if err := joinFaults(badExpiry, in.check(pos.state)); err != nil {
 		return err
 	}
 	// The caller's hash keeps a weak seed from giving keys that others can guess.
@@ -111,25 +108,25 @@ func (s *Server) createTillKeys(c echo.Context) error {
 	return s.answer(c, http.StatusCreated, token.String(), answer)
 }
 
-// check names the first fault of the stores or the seed.
+// check names every fault of the stores and the seed.
 func (in *TillKeysRequest) check(st *state) error {
-	if n := len(in.Stores); n < 1 || n > maxTillKeys {
-		return invalid("stores", "has %d entries; 1 to %d are allowed", n, maxTillKeys)
-	}
+	var badSeed error
 	if n := len(in.Seed); n != 0 && (n < minSeed || n > maxSeed) {
-		return invalid("seed", "has %d bytes; %d to %d random characters are required", n, minSeed, maxSeed)
+		badSeed = invalid("seed", "has %d bytes; %d to %d random characters are required", n, minSeed, maxSeed)
 	}
-	seen := make(map[shortline.StoreID]bool, len(in.Stores))
+	if n := len(in.Stores); n < 1 || n > maxTillKeys {
+		return joinFaults(badSeed, invalid("stores", "has %d entries; 1 to %d are allowed", n, maxTillKeys))
+	}
+	faults, seen := []error{badSeed}, make(map[shortline.StoreID]bool, len(in.Stores))
 	for i, id := range in.Stores {
 		if _, _, ok := st.find(id); !ok {
-			return invalid(fmt.Sprintf("stores[%d]", i), "there is no store %q", clip(string(id)))
-		}
-		if seen[id] {
-			return invalid(fmt.Sprintf("stores[%d]", i), "%s is named twice", id)
+			faults = append(faults, invalid(fmt.Sprintf("stores[%d]", i), "there is no store %q", clip(string(id))))
+		} else if seen[id] {
+			faults = append(faults, invalid(fmt.Sprintf("stores[%d]", i), "%s is named twice", id))
 		}
 		seen[id] = true
 	}
-	return nil
+	return joinFaults(faults...)
 }
 
 // listTillKeys answers GET /v1/till-keys.
@@ -137,7 +134,7 @@ func (s *Server) listTillKeys(c echo.Context) error {
 	r := c.Request()
 	var store shortline.StoreID
 	var level consistency
-	_, err := parameters(r.URL.RawQuery, []string{"store", "consistency"}, "", func(name, value string) (err error) {
+	sent, err := parameters(r.URL.RawQuery, []string{"store", "consistency"}, "", func(name, value string) (err error) {
 		if name == "consistency" {
 			level, err = parseConsistency(value)
 		} else if store, err = shortline.ParseStoreID(value); err != nil {
@@ -145,11 +142,8 @@ func (s *Server) listTillKeys(c echo.Context) error {
 		}
 		return err
 	})
-	if err != nil {
+	if err := joinFaults(err, sent.require("store", "the store whose till keys are to be listed")); err != nil {
 		return err
-	}
-	if store == "" {
-		return malformed("store", "is required: the store whose till keys are to be listed")
 	}
 	pos, err := s.readAllowed(r, level)
 	if err != nil {

@@ -1,11 +1,14 @@
 package edge
 
 import (
+	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
+	"reflect"
 	"strconv"
 	"time"
 
@@ -111,12 +114,9 @@ func (s *Server) openingOf(store *shortline.Store, now time.Time) *opening {
 // readStore is what every read of one store begins with: the store in memory, and the position that it was read at.
 func (s *Server) readStore(c echo.Context) (*slot, *record, position, error) {
 	r := c.Request()
-	id, err := pathID(c)
-	if err != nil {
-		return nil, nil, position{}, err
-	}
+	id, badID := pathID(c)
 	level, err := onlyConsistency(r.URL.RawQuery)
-	if err != nil {
+	if err := joinFaults(badID, err); err != nil {
 		return nil, nil, position{}, err
 	}
 	if err := s.allowReadOf(r, id); err != nil {
@@ -137,10 +137,7 @@ func (s *Server) readStore(c echo.Context) (*slot, *record, position, error) {
 func (s *Server) writeStore(c echo.Context, scope shortline.Scope) (shortline.StoreID, *shortline.Key, error) {
 	r := c.Request()
 	id, err := pathID(c)
-	if err != nil {
-		return "", nil, err
-	}
-	if err := noParameters(r.URL.RawQuery); err != nil {
+	if err := joinFaults(err, noParameters(r.URL.RawQuery)); err != nil {
 		return "", nil, err
 	}
 	key, err := s.allow(r, scope)
@@ -202,7 +199,6 @@ func storeUnavailable(err error) error {
 
 // putStore answers PUT /v1/stores/{id}.
 func (s *Server) putStore(c echo.Context) error {
-	r := c.Request()
 	id, _, err := s.writeStore(c, shortline.ScopeStoresWrite)
 	if err != nil {
 		return err
@@ -211,32 +207,23 @@ func (s *Server) putStore(c echo.Context) error {
 	if err != nil {
 		return err
 	}
-	store, err := shortline.DecodeStore(body)
+	store, err := parseStore(id, body)
 	if err != nil {
-		return storeProblem(err)
-	}
-	if store.ID == "" {
-		store.ID = id
-	}
-	if store.ID != id {
-		return invalid("id", "%q in the body is not %q of the path", clip(string(store.ID)), id)
-	}
-	if err := readHours(&store); err != nil {
 		return err
 	}
 	readZones(&store)
-	res, token, err := s.submit(r.Context(), replication.Write{Items: []replication.Item{{Put: &store}}})
+	res, err := s.submitIf(c, replication.Item{Put: &store})
 	if err != nil {
 		return err
 	}
 	status := http.StatusOK
-	if res.Items[0].Status == replication.StatusCreated {
+	if res.Status == replication.StatusCreated {
 		status = http.StatusCreated
 		c.Response().Header().Set("Location", s.ownPath(c.Request())+"/v1/stores/"+string(id))
 	}
 	o := s.openingOf(&store, s.now())
-	c.Response().Header().Set("ETag", etag(res.Items[0].Rev, 0, o))
-	return s.answer(c, status, token.String(), answerOf(&store, o))
+	c.Response().Header().Set("ETag", etag(res.Rev, 0, o))
+	return s.answer(c, status, "", answerOf(&store, o))
 }
 
 // readHours puts the hours and the time zone of a store into the form in which they are stored, and reports every fault of
@@ -265,31 +252,61 @@ func readHours(store *shortline.Store) error {
 	return &shortline.InvalidError{Faults: faults}
 }
 
-// storeProblem turns an error of shortline.DecodeStore into 400 where the JSON itself is at fault.
-func storeProblem(err error) error {
-	var faults *shortline.InvalidError
-	if errors.As(err, &faults) {
-		return err
+// storeBody has the members that shortline.DecodeStore takes.
+type storeBody struct {
+	shortline.Store
+	Open     json.RawMessage `json:"open"`
+	OpensAt  json.RawMessage `json:"opens_at"`
+	ClosesAt json.RawMessage `json:"closes_at"`
+}
+
+// parseStore reads the body of a PUT, and names every fault.
+func parseStore(id shortline.StoreID, body []byte) (shortline.Store, error) {
+	store, err := shortline.DecodeStore(body)
+	if err != nil {
+		mended, faults := mend(body, reflect.TypeFor[storeBody]())
+		if mended == nil {
+			return store, malformed("body", "%v", err)
+		}
+		store, err = shortline.DecodeStore(mended)
+		store.Normalize()
+		err = joinFaults(faults, err)
 	}
-	if problem := unknownField(err); problem != nil {
-		return problem
+	if store.ID = cmp.Or(store.ID, id); store.ID != id {
+		err = joinFaults(err, invalid("id", "%q in the body is not %q of the path", clip(string(store.ID)), id))
 	}
-	return malformed("body", "%v", err)
+	err = joinFaults(err, readHours(&store))
+	return store, err
+}
+
+// submitIf puts or deletes a store under the request's condition, which the transaction checks. It sets the token,
+// also on a refusal: a read with it shows the store that was in the way.
+func (s *Server) submitIf(c echo.Context, it replication.Item) (res replication.ItemResult, err error) {
+	if it.If, err = parseCondition(c.Request().Header); err != nil {
+		return res, err
+	}
+	all, at, err := s.submit(c.Request().Context(), replication.Write{Items: []replication.Item{it}})
+	if err != nil {
+		return res, err
+	}
+	c.Response().Header().Set(headerToken, at.String())
+	if res = all.Items[0]; res.Status == replication.StatusUnmet {
+		err = unmet(it.If)
+	}
+	return res, err
 }
 
 // deleteStore answers DELETE /v1/stores/{id}.
 func (s *Server) deleteStore(c echo.Context) error {
-	r := c.Request()
 	id, _, err := s.writeStore(c, shortline.ScopeStoresWrite)
 	if err != nil {
 		return err
 	}
-	res, token, err := s.submit(r.Context(), replication.Write{Items: []replication.Item{{Delete: id}}})
+	res, err := s.submitIf(c, replication.Item{Delete: id})
 	if err != nil {
 		return err
 	}
-	c.Response().Header().Set(headerToken, token.String())
-	if res.Items[0].Status == replication.StatusNotFound {
+	if res.Status == replication.StatusNotFound {
 		return storeNotFound(id)
 	}
 	return c.NoContent(http.StatusNoContent)

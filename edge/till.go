@@ -120,13 +120,17 @@ func (s *Server) tapItems(ctx context.Context, id shortline.StoreID, in *tapsBod
 		return nil, invalid("taps", "has %d entries; 1 to %d are allowed", n, maxUpdates)
 	}
 	now, taps := s.now(), make([]tap, len(in.Taps))
+	var faults []error
 	for i, body := range in.Taps {
 		t, err := readTap(id, body, s.endOfDay)
 		if err != nil {
-			return nil, invalid(fmt.Sprintf("taps[%d]", i), "%v", err)
+			faults = append(faults, invalid(fmt.Sprintf("taps[%d]", i), "%v", err))
 		}
 		t.late = in.Offline || now.Sub(t.at) > tapLateAfter
 		taps[i] = t
+	}
+	if err := joinFaults(faults...); err != nil {
+		return nil, err
 	}
 	if slices.ContainsFunc(taps, func(t tap) bool { return t.late }) { // memory may lack the newer report
 		err := s.wait(ctx, func(ctx context.Context) error { return s.feed.Latest(ctx, s.cfg.SessionWait) })

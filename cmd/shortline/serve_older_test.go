@@ -93,6 +93,16 @@ func TestServeBesideARelease(t *testing.T) {
 			t.Errorf("%s through an old primary: %d %s", body, status, answer)
 		}
 	}
+	conditional := func(want int, says string) {
+		t.Helper()
+		for method, body := range map[string]string{"PUT": `{"name":"x","lat":1,"lng":1}`, "DELETE": ""} {
+			status, answer, _ := third.ask(method, "/v1/stores/s3", body, "", `If-Match: "99-u"`)
+			if status != want || !strings.Contains(answer, says) {
+				t.Errorf("a conditional %s: %d %s, want %d", method, status, answer, want)
+			}
+		}
+	}
+	conditional(503, "needs an upgrade")
 
 	// The primary region is upgraded first, and the old node goes on there.
 	here.stop()
@@ -105,6 +115,7 @@ func TestServeBesideARelease(t *testing.T) {
 	if status, body, _ := there.ask("GET", "/v1/stores/s4/queue", "", wrote); status != 200 || !strings.Contains(body, `"length":10`) {
 		t.Errorf("an old node takes a reported wait for %d %s", status, body)
 	}
+	conditional(412, "If-Match")
 	third.stop()
 	upgraded.stop()
 	there.stop()

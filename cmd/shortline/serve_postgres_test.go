@@ -65,7 +65,7 @@ func startBeside(t *testing.T, other *process, args ...string) *process {
 }
 
 // ask sends a request with the token of an earlier answer and returns status, body and token.
-func (p *process) ask(method, path, body, token string) (int, string, string) {
+func (p *process) ask(method, path, body, token string, headers ...string) (int, string, string) {
 	p.t.Helper()
 	req, err := http.NewRequest(method, p.api+path, strings.NewReader(body))
 	if err != nil {
@@ -74,6 +74,10 @@ func (p *process) ask(method, path, body, token string) (int, string, string) {
 	req.Header.Set("Authorization", "Bearer "+p.key)
 	if body != "" {
 		req.Header.Set("Content-Type", "application/json")
+	}
+	for _, header := range headers {
+		name, value, _ := strings.Cut(header, ": ")
+		req.Header.Set(name, value)
 	}
 	if token != "" {
 		req.Header.Set("Shortline-Token", token)
