@@ -20,6 +20,7 @@ var pages = []page{
 	{name: "README"},
 	{name: "alerts", long: true, before: func(w *world) { w.moveTo("eu-west") }, after: map[int]func(*world){1: (*world).well}},
 	{name: "managed", none: "it has no commands; what it says of a server is tested in replication/postgres"},
+	{name: "nodes", none: "TestPagesStartNodes runs its commands"},
 	{name: "restore", none: "TestPlanetRestoresABackupOfAnOlderEpoch runs its commands"},
 	{name: "proxies", shell: `shortline() { settings "$@"; }`}, // TestProxies runs its configurations
 	{name: "postgres-major", none: "TestMajorOfOneRegion and TestMajorOfSeveralRegions run its commands"},

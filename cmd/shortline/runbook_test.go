@@ -349,7 +349,7 @@ func TestPagesStartNodes(t *testing.T) {
 		file, from, to string
 		starts         int // how many commands that is
 	}{
-		{"../../README.md", "### Several nodes on PostgreSQL", "\n### ", 2},
+		{"../../docs/operations/nodes.md", "## Start them", "\n## ", 2},
 		{"../../docs/operations/regions.md", "## What runs", "\n## ", 3},
 	} {
 		text, err := os.ReadFile(part.file)
@@ -364,7 +364,7 @@ func TestPagesStartNodes(t *testing.T) {
 		}
 		script := "set -e\n" + program + "createdb() { :; }\n: >roles.sql\n"
 		for _, b := range blocks {
-			script += strings.NewReplacer("…", "0123456789abcdef", "bin/shortline", "shortline").Replace(b.text)
+			script += strings.ReplaceAll(b.text, "…", "0123456789abcdef")
 		}
 		cmd := exec.Command("sh", "-c", script)
 		cmd.Dir = t.TempDir()
