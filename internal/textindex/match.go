@@ -2,6 +2,8 @@ package textindex
 
 import (
 	"bytes"
+	"cmp"
+	"slices"
 	"unicode/utf8"
 )
 
@@ -49,6 +51,9 @@ type pattern struct {
 func compile(query string) *pattern {
 	p := &pattern{terms: terms(query)}
 	p.phrase = bytes.Join(p.terms, nil)
+	// A long term is the likeliest to be missing, and a repeated one would only cost time.
+	slices.SortFunc(p.terms, func(a, b []byte) int { return cmp.Or(len(b)-len(a), bytes.Compare(a, b)) })
+	p.terms = slices.CompactFunc(p.terms, bytes.Equal)
 	for _, term := range p.terms {
 		p.signature.add(term)
 	}
