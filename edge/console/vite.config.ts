@@ -20,7 +20,14 @@ export default defineConfig({
       makeAbsoluteExternalsRelative: false,
       output: {
         paths: { "/shortline.js": "../shortline.js" }, // as seen from assets/
-        manualChunks: (id) => (id.includes("/node_modules/maplibre-gl/") ? "maplibre" : undefined), // it rarely changes
+        codeSplitting: {
+          groups: [
+            { name: "maplibre", test: /node_modules\/maplibre-gl\// }, // it rarely changes
+            // Few files for the first screen: HTTP/1.1 fetches six at a time.
+            { name: "common", test: /node_modules\/preact\/|src\/languages\/(?!voice)/, tags: ["$initial"] },
+            { name: "parts", test: /src\/(api|ui|map)\//, tags: ["$initial"] },
+          ],
+        },
       },
     },
   },

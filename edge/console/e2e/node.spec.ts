@@ -34,7 +34,7 @@ const go = (page: Page, address: string) => page.evaluate((a) => void (location.
 test("what people see", async ({ page, watch, node }) => {
   const n = await node("--demo", "--simulate", "--simulate-rate=5000");
   await expect.poll(() => n.allReported(), { message: "all stores have reported" }).toBe(true);
-  const place = "people/51.50740,-0.12780?by=drive&closed=1";
+  const place = "people/51.50740,-0.12780?order=distance&closed=1";
 
   await page.route("**/v1/analytics/overview", () => undefined); // never answered
   await open(page, watch, n.url);
@@ -61,7 +61,7 @@ test("what people see", async ({ page, watch, node }) => {
   await expect(page.locator(".row")).toHaveCount(5);
 
   await page.route("**/v1/nearby?**", (route) => route.fulfill({ status: 500, contentType: "application/problem+json", json: { title: "Internal Server Error", status: 500, detail: "The answer could not be made." } }));
-  await go(page, "people/40.71280,-74.00600?closed=1");
+  await go(page, "people/40.71280,-74.00600?order=distance&closed=1");
   await expect(page.locator(".trouble")).toContainText("The waits cannot be loaded");
   await look(page, "error");
   await page.unroute("**/v1/nearby?**");

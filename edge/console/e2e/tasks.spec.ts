@@ -64,6 +64,9 @@ test("4 search for a street, a store and nonsense", async ({ page, visit }) => {
   await search(page, "qqq%&");
   await expect(page.getByRole("search")).toContainText("Nothing found");
   await step(page, "1-nothing");
+  await button(page, "Cancel").tap();
+  await expect(field(page)).toBeEmpty();
+  await expect(row(page, "river"), "the street is known by this store alone").not.toContainText("on foot");
   await search(page, "noodle");
   await expect(heading(page)).toHaveText("Noodle Bar");
   await step(page, "2-store");
@@ -323,6 +326,10 @@ test("17 install it beside a till, and get the next release", async ({ page, con
   await expect(page.locator(".legend")).toBeVisible();
   await page.evaluate(() => dispatchEvent(new Event("visibilitychange")));
   await expect(page.locator('script[src^="./assets/"]')).toHaveCount(1);
+
+  // Half of a third release arrives: its page, but not its script. The second one must stay.
+  wifi.edit = (text) => text.replaceAll("assets/index-", "assets/missing-");
+  expect(await page.evaluate(async () => (await fetch(".")).text())).toContain("missing-");
   wifi.cut();
   await Promise.all([page.reload(), till.reload()]);
   await listed(page).toEqual(byWait);

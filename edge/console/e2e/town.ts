@@ -35,7 +35,7 @@ export async function fill(api: Api): Promise<void> {
   await api.load(stores.map(([s]) => s));
   const updates = Array.from({ length: 8 * 24 }, (_, i) => ({
     id: "river",
-    length: 1 + (i % 6),
+    length: 1 + (i % 3),
     observed_at: new Date(Date.now() - (8 * 24 - i) * 3_600_000).toISOString(),
   }));
   await api.ask("POST", "/v1/queues", JSON.stringify({ updates }));
@@ -57,8 +57,10 @@ export const test = base.extend<{ wifi: Wifi; visit: (hash?: string) => Promise<
     const wifi = new Wifi(new URL(town.url));
     await wifi.listen();
     watch.allow(new URL(wifi.url).host);
-    watch.forgive(/net::ERR_/, /WebSocket connection/, /map: .*(fetch|network)/i);
+    watch.forgive(/net::ERR_/, /WebSocket connection/, /Failed to fetch|FetchEvent|Manifest|preload CSS/); // while cut
     await use(wifi);
+    expect.soft(watch.complaints).toEqual([]);
+    watch.forgive(/^/); // whatever is still loading breaks now
     wifi.end();
   },
   visit: ({ page, wifi }, use) => use((hash = "") => page.goto(`${wifi.url}/${hash}`)),

@@ -1,4 +1,4 @@
-// Finds large cities by name. Their list is loaded when somebody first types.
+// Finds large cities by name. Their list is loaded when somebody begins to search.
 import type { Place } from "../../api/types";
 import url from "./places.json?url";
 

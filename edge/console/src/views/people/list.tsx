@@ -27,6 +27,10 @@ export function List({ at, nearest: { stores, answers, error, asOf }, title, onH
     if (lack) return say(lack);
     return say("list.first", { name: stores[0].name ?? stores[0].id, wait: words(v, stores[0].line).full });
   }, [answers, v, asOf === null]);
+  const showMore = () => {
+    document.querySelectorAll<HTMLElement>(".row-head")[shortList - 1].focus(); // the button goes away
+    visit({ ...at, more: true }, "replace");
+  };
   const rows = (farther: boolean) => (
     <ol class="rows">
       {stores!.map((s, i) => Boolean(s.farther) === farther && (
@@ -54,9 +58,7 @@ export function List({ at, nearest: { stores, answers, error, asOf }, title, onH
       {stores ? rows(false) : !error && <Spinner label={say("page.loading")} />}
       {stores?.some((s) => s.farther) && <div><h2>{say("list.farther")}</h2>{rows(true)}</div>}
       {stores?.length === shortList && !at.more && (
-        <button type="button" class="button" onClick={() => visit({ ...at, more: true }, "replace")}>
-          {say("list.more")}
-        </button>
+        <button type="button" class="button" onClick={showMore}>{say("list.more")}</button>
       )}
       {stores && <p class="soft small">{say("way.rough")}</p>}
     </section>

@@ -32,7 +32,8 @@ export function OnMap(props: Props) {
 const element = <T extends "button" | "div">(tag: T, className: string) =>
   Object.assign(document.createElement(tag), { className });
 
-const contenders = ({ stores }: Nearest) => stores?.filter((s) => !s.farther) ?? [];
+/** The stores that the view must hold. */
+const contenders = ({ stores }: Nearest) => stores?.filter((s, i) => !s.farther || i < 2) ?? [];
 
 /** One store replaces another in the history, so Back leads to the list. */
 const openStore = (at: At, store: string) => visit({ ...at, store }, at.store ? "replace" : "push");

@@ -7,6 +7,7 @@ import type { WorldMap } from "../../map/world";
 import { KeyForm } from "../../ui/keyform";
 import { parse, visit, type At, type Origin } from "./address";
 import { List } from "./list";
+import { isRecent } from "./locate";
 import { useNearest } from "./nearest";
 import { OnMap } from "./onmap";
 import { storePath } from "./past";
@@ -14,7 +15,6 @@ import { Search } from "./search";
 import { StorePanel, useShown } from "./store";
 import { Trouble } from "./trouble";
 import { Welcome } from "./welcome";
-import { isRecent } from "./locate";
 import "./people.css";
 
 interface Props {

@@ -3,6 +3,7 @@ import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { useVoice } from "../../languages/voice";
 import { Notice } from "../../ui/parts";
 import { visit, type At } from "./address";
+import { loadCities } from "./cities";
 import { isRecent, locate, mayLocate } from "./locate";
 import { useSuggestions, type Suggestion } from "./suggest";
 
@@ -38,7 +39,12 @@ export function Search({ at }: { at: At }) {
     if (list[active]) choose(list[active]);
     else setEntered(true); // the best suggestion may still be on its way
   };
-  useEffect(() => void (entered && !busy && list[0] && choose(list[0])), [entered, busy]);
+  useEffect(() => {
+    if (!entered || busy || !list[0]) return;
+    // A chain's name fits stores everywhere. Then the reader chooses.
+    if (list[0].store && list[1]?.store && list[0].exact === list[1].exact) setActive(0);
+    else choose(list[0]);
+  }, [entered, busy]);
   useEffect(() => void document.getElementById(`suggestion-${active}`)?.scrollIntoView({ block: "nearest" }), [active]);
   useLayoutEffect(() => type(""), [at]);
   const unlocated = location === "refused" || location === "lost";
@@ -52,10 +58,12 @@ export function Search({ at }: { at: At }) {
         maxLength={100} spellcheck={false} placeholder={say("search.label")} aria-label={say("search.label")}
         aria-autocomplete="list" aria-expanded={open} aria-controls="suggestions"
         aria-activedescendant={list[active] ? `suggestion-${active}` : undefined}
-        onInput={(e) => type(e.currentTarget.value)} onKeyDown={onKeyDown} />
-      <button type="button" class="button primary" onClick={nearMe} aria-busy={location === "asking"}>
-        {say(location === "asking" ? "page.loading" : "search.near_me")}
-      </button>
+        onInput={(e) => type(e.currentTarget.value)} onKeyDown={onKeyDown} onFocus={loadCities} />
+      {text ? <button type="button" class="button" onClick={() => type("")}>{say("search.cancel")}</button> : (
+        <button type="button" class="button primary" onClick={nearMe} aria-busy={location === "asking"}>
+          {say(location === "asking" ? "page.loading" : "search.near_me")}
+        </button>
+      )}
       <ul id="suggestions" role="listbox" hidden={!open} aria-label={say("search.found", { n: list.length })}>
         {list.map((s, i) => (
           <li key={s.store ?? `${s.name} ${s.lat}`} id={`suggestion-${i}`} role="option" aria-selected={i === active}

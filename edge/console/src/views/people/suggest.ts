@@ -43,7 +43,8 @@ export function useSuggestions(text: string, near: Place | null) {
     };
   }, [text]);
   const list = useMemo(() => suggest(v, text, near, cities ?? [], found.hits), [text, cities, found, v]);
-  return { list, busy: fold(text) !== "" && (found.text !== text || !cities), failed: found.failed };
+  const needsCities = !cities && !/\d/.test(text); // a postcode does not wait for them
+  return { list, busy: fold(text) !== "" && (found.text !== text || needsCities), failed: found.failed };
 }
 
 /** Whole names come first. Among equals, places with stores come before stores, and those before other cities. */

@@ -35,6 +35,7 @@ export function roughly(seconds: number): number {
 
 /** The distance and the time by each mode. A long way is also told by car, and one of hours only by car. */
 export function way(v: Voice, metres: number, ...wanted: Mode[]): string[] {
+  if (metres < 2) return []; // the place was taken from this store's address, so nobody knows the way
   const told = new Set(wanted.filter((by) => wayTime(metres, by) < 7_200));
   if (wayTime(metres, wanted[0]) > 1_800) told.add("drive");
   const time = (by: Mode) => v.say(`way.${by}_time`, { time: v.duration(roughly(wayTime(metres, by))) });
