@@ -149,7 +149,7 @@ test("7 tap a store on the map, and miss one, without being moved", async ({ pag
 
 test("8 look where all is closed, or nothing is", async ({ page, visit }) => {
   await visit();
-  await search(page, "Husum");
+  await search(page, "Husum, DE");
   await expect(page.getByRole("note")).toHaveText("Everything near here is closed");
   await listed(page).toEqual(["harbour"]);
   await expect(row(page, "harbour")).toContainText("opens at 22:00");
@@ -382,6 +382,8 @@ test("neither a key nor what it reads stays on the device", async ({ page, watch
   await page.reload(); // now through the worker
   await row(page, "river").tap();
   await expect(page.locator(".week")).toBeVisible();
+  const inHTTPCache = async () => (await fetch("v1/stores/river/stats", { cache: "force-cache" })).ok;
+  expect(await page.evaluate(inHTTPCache), "an answer is there without the key").toBe(false);
   const all = await kept();
   expect([locked.key, "River Café", "shortline.js"].map((text) => all.includes(text))).toEqual([false, false, true]);
 });

@@ -11,7 +11,7 @@ const timezone = ["Pacific/Tarawa", "Asia/Dhaka", "UTC", "America/Guatemala"][qu
 
 function store(id: string, name: string, lat: number, lng: number, at: string, hours = "Mo-Su 07:00-21:30"): Store {
   const [street, postcode, city] = at.split(", ");
-  const address = { street, postcode, city };
+  const address = { street, postcode, city, country: "DE" };
   return { id, name, lat, lng, hours, timezone, service_s: 60, address, phone: "+49 30 5550" };
 }
 

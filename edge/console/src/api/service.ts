@@ -85,7 +85,7 @@ export async function readAside<T>(path: string, timeout = service.timeout): Pro
 }
 
 function whole<T>(answer: T | null): T {
-  if (answer === null) throw new Error("the answer was cut short");
+  if (answer === null) throw new Error("the answer is not JSON");
   return answer;
 }
 

@@ -40,7 +40,8 @@ export function findCities(cities: City[], text: string, locale: string) {
     const whole = folded.findIndex((name) => typed.startsWith(name) && fits(name));
     if (whole < 0 && !folded.some(fits)) return [];
     const rank = whole >= 0 ? 0 : fits(folded[0]) ? 1 : 2;
-    return { lat, lng, name: names[Math.max(0, whole)], detail: within.join(", "), exact: whole >= 0, rank };
+    const name = whole < 0 || fits(folded[0]) ? names[0] : names[whole]; // "München", but not "Pari"
+    return { lat, lng, name, detail: within.join(", "), exact: whole >= 0, rank };
   });
   return found.sort((a, b) => a.rank - b.rank);
 }

@@ -19,6 +19,7 @@ type Hit = Pick<NearbyStore, "id" | "name" | "address" | "lat" | "lng">;
 
 /** Milliseconds without typing before the node is asked. */
 const pause = 150;
+const mostHits = 20;
 
 const joined = (...parts: (string | null | undefined)[]): string => parts.filter(Boolean).join(", ");
 
@@ -30,11 +31,9 @@ export function useSuggestions(text: string, near: Place | null) {
     if (!fold(text)) return setFound({ text, hits: [], failed: false });
     let over = false;
     void loadCities().then(setCities);
-    const query = new URLSearchParams({ q: text, limit: "20" });
-    if (near) for (const axis of ["lat", "lng"] as const) query.set(axis, near[axis].toFixed(3));
     const ask = async () => {
-      const answer = await readAside<{ stores: Hit[] }>(`/v1/search?${query}`).catch(() => null);
-      if (!over) setFound({ text, hits: answer?.stores ?? [], failed: !answer });
+      const hits = await findStores(text, near).catch(() => null);
+      if (!over) setFound({ text, hits: hits ?? [], failed: !hits });
     };
     const timer = setTimeout(ask, pause);
     return () => {
@@ -47,12 +46,26 @@ export function useSuggestions(text: string, near: Place | null) {
   return { list, busy: fold(text) !== "" && (found.text !== text || needsCities), failed: found.failed };
 }
 
+async function findStores(text: string, near: Place | null): Promise<Hit[]> {
+  const ask = async (q: string, limit: number) => {
+    const query = new URLSearchParams({ q, limit: String(limit) });
+    if (near) for (const axis of ["lat", "lng"] as const) query.set(axis, near[axis].toFixed(3));
+    return (await readAside<{ stores: Hit[] }>(`/v1/search?${query}`)).stores;
+  };
+  // "Aspen, CO": the node searches no states or countries.
+  const [, town, code] = /^(.*\p{L})[, ]+([a-z]{2})$/iu.exec(text) ?? [];
+  const [hits, more] = await Promise.all([ask(text, mostHits), town ? ask(town, 100) : []]);
+  const there = more.filter(({ address: a }) =>
+    fold(a?.city ?? "") === fold(town) && [a?.state, a?.country].includes(code.toUpperCase()));
+  return there.length > 0 ? there : hits;
+}
+
 /** Whole names come first. Among equals, places with stores come before stores, and those before other cities. */
 function suggest(v: Voice, text: string, near: Place | null, all: City[], hits: Hit[]): Suggestion[] {
   if (!fold(text)) return [];
   const cities = findCities(all, text, v.locale).slice(0, 3);
-  const served = cities.filter((c) => hits.some((h) => metresBetween(c, h) < horizon));
-  const isCity = (p: Suggestion) => cities.some((c) => isSame(c, p));
+  const served = cities.filter((c) => hits.length >= mostHits || hits.some((h) => metresBetween(c, h) < horizon));
+  const isCity = (p: Suggestion) => cities.some((c) => isSame(c, p) || (c.exact && isSame({ ...c, name: text }, p)));
   const stores = hits.slice(0, 5).map(({ id, name, address, lat, lng }) => ({
     lat,
     lng,
@@ -61,10 +74,11 @@ function suggest(v: Voice, text: string, near: Place | null, all: City[], hits: 
     detail: joined(address?.street, address?.city, near && v.distance(metresBetween(near, { lat, lng }))),
     exact: fold(name ?? id) === fold(text),
   }));
-  const places = addresses(text, hits).filter((p) => !isCity(p)).slice(0, 3);
-  return [...new Set([...served, ...places, ...stores, ...cities])].sort((a, b) => Number(b.exact) - Number(a.exact));
+  const places = addresses(text, hits).filter((p) => !isCity(p)).sort(exactFirst).slice(0, 3);
+  return [...new Set([...served, ...places, ...stores, ...cities])].sort(exactFirst);
 }
 
+const exactFirst = (a: Suggestion, b: Suggestion) => Number(b.exact) - Number(a.exact);
 const isSame = (a: Suggestion, b: Suggestion) => fold(a.name) === fold(b.name) && metresBetween(a, b) < horizon;
 
 /** The towns, postcodes and streets that the text names, each in the middle of its stores. */
@@ -73,9 +87,10 @@ function addresses(text: string, hits: Hit[]): Suggestion[] {
   const groups: Suggestion[][] = [];
   for (const { address, lat, lng } of hits) {
     const { city = "", postcode, street, state, country } = address ?? {};
-    const road = street?.replace(/^\d[\d/-]*[a-z]?,? |,? \d[\d/-]*[a-z]?$/i, ""); // without the house number
-    const fits = (part?: string) => part && typed.every((w) => ` ${fold(`${part} ${city}`)}`.includes(` ${w}`));
-    const part = [city, postcode, road, street].find(fits);
+    const road = street?.replace(/^\d[\d/-]*[a-z]?,? /i, "").replace(/( \d[\d/-]*[a-z]?)?(,.*)?$/i, ""); // no number
+    const has = (within: string, word: string) => ` ${fold(within)}`.includes(` ${word}`);
+    const fits = (part = "") => has(part, typed[0]) && typed.every((w) => has(joined(part, city, state, country), w));
+    const part = [city, postcode, road].find(fits);
     if (!part) continue;
     const name = part === city ? city : joined(part, city);
     const place = { lat, lng, name, detail: joined(state, country), exact: fold(part) === fold(text) };
