@@ -312,7 +312,8 @@ func TestFeedWaitBeforeTheFirstSnapshot(t *testing.T) {
 	})
 }
 
-// A session sees its own write also if an epoch begins while the write is held back (protocol, rule 5: epoch and XID).
+// A session sees its own write also if an epoch begins while the write is held back.
+// See docs/design/tokens.md, rule 5: epoch and XID.
 func TestFeedWaitAcrossEpochs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := newDatabase()

@@ -21,7 +21,7 @@ var allowed = []string{"Apache-2.0", "MIT", "MIT-0", "ISC", "BSD-2-Clause", "BSD
 // data has modules that are data alone, under a licence that binds that data and not the program that reads it. The
 // record named says what it asks for.
 var data = map[string]string{
-	"github.com/ringsaturn/tzf-rel-lite": "ODbL-1.0", // docs/decisions/0100-almanac.md
+	"github.com/ringsaturn/tzf-rel-lite": "ODbL-1.0", // docs/design/stores.md
 }
 
 // Every module of which something is in the program has a licence that is allowed.
@@ -61,7 +61,7 @@ func TestLicences(t *testing.T) {
 		if found := licences(t, dir); len(found) == 0 {
 			t.Errorf("%s: no licence that is known, in %s", module, dir)
 		} else if bad := barred(found); len(bad) > 0 && !slices.Equal(bad, []string{data[module]}) {
-			t.Errorf("%s is under %v: choose another, or say in docs/decisions why it may be", module, bad)
+			t.Errorf("%s is under %v: choose another, or say in docs/design/dependencies.md why it may be", module, bad)
 		}
 	}
 }

@@ -118,7 +118,7 @@ func deriveKey(cluster, secret string) []byte {
 }
 
 // memberlistConfig is tuned for round trips of up to a quarter of a second: a death is seen by all in about five seconds.
-// Shorter times bring false alarms under load. See docs/decisions/0041-gossip.md.
+// Shorter times bring false alarms under load. See docs/design/routing.md.
 func (g *Gossip) memberlistConfig() (*memberlist.Config, error) {
 	c := &g.cfg
 	mc := memberlist.DefaultWANConfig()

@@ -324,7 +324,8 @@ func queueNotes(q *pgx.Batch, stores []*replication.PlanStore) error {
 	return nil
 }
 
-// cellRes is the resolution of stores.cell: cells of some 5 km². No node reads the column (docs/decisions/0015-redis-cache.md says why it is there).
+// cellRes is the resolution of stores.cell: cells of some 5 km². No node reads the column.
+// docs/design/search.md says why it stays.
 const cellRes = 7
 
 // cellOf is the cell of a store that was put; 0 of one that was deleted.

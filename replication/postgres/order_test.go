@@ -132,7 +132,7 @@ func TestTokenOfWhatOthersWrote(t *testing.T) {
 	}
 }
 
-// A delete below the cursor of a reader that begins now, after a put above it: decision 0013.
+// A delete below the cursor of a reader that begins now, after a put above it (docs/design/feed.md, rule 3).
 func TestTombstoneBelowCursor(t *testing.T) {
 	p := sharedServer(t)
 	s := openStore(t, Config{Write: p.DSN(owner, newDatabase(t, p))})
