@@ -86,6 +86,7 @@ github.com/spf13/cobra               cmd/shortline
 github.com/spf13/pflag               cmd/shortline
 github.com/vbauerster/mpb            cmd/shortline
 github.com/xuri/excelize             storefile
+github.com/yuin/goldmark             internal/house
 `
 
 // noNames say nothing about what is inside.
