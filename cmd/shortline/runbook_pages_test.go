@@ -20,7 +20,7 @@ var pages = []page{
 	{name: "README"},
 	{name: "alerts", long: true, before: func(w *world) { w.moveTo("eu-west") }, after: map[int]func(*world){1: (*world).well}},
 	{name: "managed", none: "it has no commands; what it says of a server is tested in replication/postgres"},
-	{name: "nodes", none: "TestPagesStartNodes runs its commands"},
+	{name: "nodes", none: "TestPagesStartNodes runs the commands that start nodes"},
 	{name: "restore", none: "TestPlanetRestoresABackupOfAnOlderEpoch runs its commands"},
 	{name: "proxies", shell: `shortline() { settings "$@"; }`}, // TestProxies runs its configurations
 	{name: "postgres-major", none: "TestMajorOfOneRegion and TestMajorOfSeveralRegions run its commands"},
@@ -61,6 +61,7 @@ var pages = []page{
 				w.starts("us-east")
 				w.verb("regions/us-east/undrain")
 				w.well()
+				w.eventually("both standbys confirm writes", func() bool { return len(w.syncSet()) == 2 })
 				w.Region("us-east").Postgres.Kill()
 				w.Region("ap-southeast").Postgres.Kill()
 				w.eventually("nobody can write", func() bool { c, err := w.cluster(); return err == nil && c.Stopped != nil })

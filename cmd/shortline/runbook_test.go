@@ -218,7 +218,7 @@ func (w *world) play(p page, script string) string {
 		"SHORTLINE_CLUSTER_KEY=" + w.ClusterKey(), "SHORTLINE_DEPLOYMENT=planet",
 		"SHORTLINE_CA_DIR=" + filepath.Join(w.Dir(), "ca"), "SHORTLINE_YES=true"}
 	defer func() {
-		if w.Failed() {
+		if w.Failed() || testing.Verbose() { // -v shows the outputs that the pages quote
 			w.Logf("the commands said:\n%s", strings.ReplaceAll(out.String(), "\x01", "block "))
 		}
 	}()
