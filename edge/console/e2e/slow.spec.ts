@@ -40,9 +40,9 @@ test("19 come for the first time: the list, then the map", async ({ page, visit,
   console.log(`400 kbit/s: the list after ${list.ms} ms and ${list.bytes} bytes`);
   console.log(`400 kbit/s: the map with its stores after ${map.ms} ms and ${map.bytes} bytes`);
   expect(list.bytes).toBeLessThan(80_000); // 2 s carry 100 kB, less the round trips
-  expect(list.names.filter((name) => /maplibre|canvas|\.json|v1\/map|stats|manage|operate/.test(name))).toEqual([]);
+  expect(list.names.filter((name) => /\/map|\.json|stats|manage|operate/.test(name))).toEqual([]);
   expect(list.names.filter((name) => name.includes("/v1/nearby"))).toHaveLength(1);
-  expect((await until(page, ".map .pin")).names.filter((name) => name.includes("/v1/map"))).toEqual([]);
+  expect((await until(page, ".map .pin")).names.filter((name) => /maplibre|v1\/map/.test(name))).toEqual([]);
   expect(wifi.log.filter((line) => line.includes("/v1/map ")), "reads of all stores on Earth").toEqual([]);
 });
 
