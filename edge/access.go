@@ -157,7 +157,7 @@ func (s *Server) adminGuard(addr net.Addr) http.Handler {
 // port, where the verbs ask for no key.
 func servesConsole(path string) bool {
 	switch path {
-	case "/", "/app-worker.js", "/app.webmanifest", "/shortline.js", "/docs", "/openapi.json", "/healthz":
+	case "/", "/app-worker.js", "/app.webmanifest", "/shortline.js", "/docs", "/docs.js", "/openapi.json", "/healthz":
 		return true
 	}
 	return strings.HasPrefix(path, "/assets/") || strings.HasPrefix(path, "/v1/")

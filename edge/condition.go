@@ -68,12 +68,13 @@ func checkUntagged(h http.Header) error {
 	return err
 }
 
+// conditionParams have no examples: tools send all examples at once, and these two would refuse every write.
 func conditionParams() []*huma.Param {
 	return []*huma.Param{
-		{Name: "If-Match", In: "header", Example: `"1-u"`, Schema: &huma.Schema{Type: huma.TypeString},
+		{Name: "If-Match", In: "header", Schema: &huma.Schema{Type: huma.TypeString},
 			Description: "Write only if nobody has changed the store since this ETag; `*`: only if it exists. " +
 				"Reports, opening and closing do not count as changes"},
-		{Name: "If-None-Match", In: "header", Example: "*", Schema: &huma.Schema{Type: huma.TypeString},
+		{Name: "If-None-Match", In: "header", Schema: &huma.Schema{Type: huma.TypeString},
 			Description: "`*`: write only if the store does not exist. With an ETag: only if it has changed since"},
 	}
 }

@@ -3,6 +3,7 @@ package edge_test
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
@@ -41,7 +42,7 @@ func readDocument(t testing.TB, n *testNode) *apiDocument {
 	if d := documents[string(text)]; d != nil {
 		return d
 	}
-	doc, err := libopenapi.NewDocument(text)
+	doc, err := libopenapi.NewDocument(closed(t, text))
 	if err != nil {
 		t.Fatalf("read the document: %v", err)
 	}
@@ -50,7 +51,9 @@ func readDocument(t testing.TB, n *testNode) *apiDocument {
 		t.Fatalf("understand the document: %v", err)
 	}
 	check, errs := validator.NewValidator(doc, config.WithFormatAssertions(), config.WithStrictMode(),
-		config.WithStrictIgnoredHeadersExtra("Access-Control-Allow-Origin", "Access-Control-Expose-Headers", "X-Content-Type-Options", "Strict-Transport-Security", "RateLimit", "RateLimit-Policy"),
+		config.WithStrictIgnoredHeadersExtra("Access-Control-Allow-Origin", "Access-Control-Expose-Headers", "X-Content-Type-Options", "Strict-Transport-Security", "RateLimit", "RateLimit-Policy",
+			// Problems may have these too. faults holds successes to them.
+			"Shortline-Token", "Shortline-Nearest-Region", "Shortline-Nearest-Url", "Shortline-Relayed"),
 		config.WithBodyDecoder("application/x-ndjson", asText), // it takes them for JSON
 		// The schemas refuse unknown members themselves. Strict mode misreads a reference that has a description.
 		config.WithStrictIgnorePaths("$.body.**"))
@@ -60,6 +63,32 @@ func readDocument(t testing.TB, n *testNode) *apiDocument {
 	d := &apiDocument{model: &model.Model, check: check, valid: check.ValidateDocument}
 	documents[string(text)] = d
 	return d
+}
+
+// closed forbids the members that the document does not name. Clients must expect more, but this version sends none.
+func closed(t testing.TB, text []byte) []byte {
+	t.Helper()
+	tree := parseJSON(t, text)
+	walkJSON(tree, "", func(at string, o object) {
+		if strings.HasPrefix(at, "/components/schemas/") && o["type"] == "object" && o["additionalProperties"] == nil {
+			o["additionalProperties"] = false
+		}
+	})
+	text, err := json.MarshalIndent(tree, "", " ")
+	if err != nil {
+		t.Fatal(err)
+	}
+	return text
+}
+
+// leftOutByFields tells whether all that is wrong is that stores lack members, as fields= asks for.
+func leftOutByFields(e *invalid.ValidationError) bool {
+	for _, s := range e.SchemaValidationErrors {
+		if strings.ReplaceAll(s.KeywordLocation, "/$ref", "") != "/properties/stores/items/required" {
+			return false
+		}
+	}
+	return len(e.SchemaValidationErrors) > 0
 }
 
 // operation finds what the document says of a call; nil where it says nothing.
@@ -148,6 +177,9 @@ func (d *apiDocument) faults(req *http.Request, sent []byte, res *http.Response,
 	answer.Body = io.NopCloser(bytes.NewReader(got))
 	if res.Header.Get("Content-Encoding") == "" {
 		if ok, errs := d.check.ValidateHttpResponse(shadow(sent), &answer); !ok {
+			if req.URL.Query().Has("fields") {
+				errs = slices.DeleteFunc(errs, leftOutByFields)
+			}
 			all = append(all, explain("answer", errs)...)
 		}
 	}

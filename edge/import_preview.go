@@ -38,7 +38,7 @@ type ColumnMapping map[string]string
 func (ColumnMapping) Schema(huma.Registry) *huma.Schema {
 	schema := &huma.Schema{Type: huma.TypeObject, Properties: map[string]*huma.Schema{}}
 	for _, field := range storefile.Fields() {
-		schema.Properties[field] = &huma.Schema{Type: huma.TypeString}
+		schema.Properties[field] = &huma.Schema{Type: huma.TypeString, Description: "Where " + field + " is read from"}
 	}
 	return schema
 }

@@ -88,16 +88,16 @@ func importParams() []*huma.Param {
 }
 
 func importBody() *huma.RequestBody {
-	text := &huma.Schema{Type: huma.TypeString}
 	b := &huma.RequestBody{Required: true, Content: map[string]*huma.MediaType{},
 		Description: "Any file of stores: CSV, an Excel workbook, JSON, one JSON store a line, GeoJSON, KML. Its content decides; the media type counts where that leaves it open."}
 	for kind := range importTypes {
-		switch {
-		case kind == "":
-		case kind == "application/json" || kind == "application/geo+json":
-			b.Content[kind] = &huma.MediaType{Schema: &huma.Schema{}}
-		default:
-			b.Content[kind] = &huma.MediaType{Schema: text}
+		// As an extension, because huma adds application/octet-stream to a Format of binary.
+		file := &huma.Schema{Type: huma.TypeString, Extensions: map[string]any{"format": "binary"}}
+		if kind == "application/json" || kind == "application/geo+json" {
+			file.Type = "" // or generated clients put the file in quotes
+		}
+		if kind != "" {
+			b.Content[kind] = &huma.MediaType{Schema: file}
 		}
 	}
 	return b

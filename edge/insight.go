@@ -51,7 +51,7 @@ type StatsAnswer struct {
 	Learned  bool              `json:"service_learned" doc:"Whether that is learned from the store's own reports; else it is given, or the default of 60 where too little is known"`
 	Samples  int               `json:"samples" minimum:"0" doc:"Reports that all this is made of"`
 	// All hours of the week that are known, each counting the same.
-	MeanLength *float64   `json:"mean_length" nullable:"true" doc:"Over the hours of the week that are known; null where there are none"`
+	MeanLength *float64   `json:"mean_length" nullable:"true" doc:"Mean length over the known hours; null if there are none"`
 	MeanWaitS  *int       `json:"mean_wait_s" nullable:"true" doc:"Mean wait over those hours, in seconds"`
 	P90WaitS   *int       `json:"p90_wait_s" nullable:"true" doc:"Nine of ten waits are shorter"`
 	Busiest    []WeekHour `json:"busiest" doc:"Up to ten hours of the week, the longest queue first"`
@@ -61,7 +61,7 @@ type StatsAnswer struct {
 // WeekHour is one hour of the week.
 type WeekHour struct {
 	Day        string   `json:"day" enum:"Mo,Tu,We,Th,Fr,Sa,Su" doc:"The day of the week"`
-	Hour       int      `json:"hour" minimum:"0" maximum:"23" doc:"On the store's clock"`
+	Hour       int      `json:"hour" minimum:"0" maximum:"23" doc:"The hour of the day, on the store's clock"`
 	Samples    int      `json:"samples" minimum:"0" doc:"Reports in this hour of the week; 0: it is not known"`
 	Weeks      int      `json:"weeks" minimum:"0" doc:"How many such hours they are of"`
 	MeanLength *float64 `json:"mean_length" nullable:"true" doc:"Mean number of people waiting; null if not known"`

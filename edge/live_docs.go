@@ -2,22 +2,18 @@ package edge
 
 import "github.com/danielgtaylor/huma/v2"
 
-const aboutLive = "Messages are JSON text, both ways. Send `{\"op\":\"subscribe\",\"stores\":[\"…\"]}` (up to 200 ids a message) to follow stores, or " +
-	"`{\"op\":\"subscribe\",\"lat\":…,\"lng\":…,\"radius\":…,\"limit\":…}` to follow the nearest ones of a place, whichever they are: one place a connection, " +
-	"another one replaces it. `{\"op\":\"unsubscribe\"}` with `stores`, with `lat` and `lng`, or alone gives them, the place, or everything up. `{\"op\":\"ping\"}` is answered `{\"event\":\"pong\"}`.\n\n" +
-	"The answer to a subscription is `{\"event\":\"subscribed\",\"stores\":[…],\"token\":\"…\"}`, how they are now: `id`, `name`; `length` and `updated_at` of the last report, with `reported_wait_s` where that told a wait; " +
-	"`wait_s`, `wait_low_s`, `wait_high_s` and `basis`, what to expect now; `open`, `opens_at`, `closes_at`. What is not known is null, and so are the waits of a store that is closed. Beside the stores there are " +
-	"`missing` with the ids of stores that do not exist (they are followed all the same, and may come), and for a place `area` and each store's `lat`, `lng`, `distance_m`. It comes again " +
-	"for the place whenever other stores are the nearest. Then comes `{\"event\":\"queue\",\"id\":\"…\",\"length\":7,\"wait_s\":315,…}` with the same members for each report, and when a wait has changed much because the report has aged, or the store opens or closes; and " +
-	"`{\"event\":\"removed\",\"id\":\"…\"}` for a store that is gone. Who reads slowly gets the newest value of each store, not every one.\n\n" +
-	"`{\"event\":\"error\",…}` carries a problem; the connection goes on unless it is closed after it. `{\"event\":\"reconnect\",\"regions\":[{\"name\",\"url\"}],\"within_s\":…}` asks to connect elsewhere " +
-	"before this node stops. There is nothing to resume: subscribe again, and the answer has the newest values; with the `token` of the last answer in `subscribe` it waits until this node has caught up with it.\n\n" +
-	"Close codes: 1001 the node stops; 1002 not a WebSocket frame; 1003 a binary message; 1007 not UTF-8; 1008 too many messages, or the key was revoked; 1009 a message over 16 KiB. " +
-	"Where reads need a key, send it as a header, or (browsers cannot) offer the subprotocols `shortline` and `key.KEY`."
+const aboutLive = "Messages are JSON text. The client sends a `LiveCommand`, and the node sends a `LiveEvent`.\n\n" +
+	"A subscription names stores or a place. It is answered by `LiveSubscribed`, which says how they are now. " +
+	"Then each change brings a `LiveQueue`. A client that reads slowly gets the newest value of each store. " +
+	"After a lost connection, subscribe again with the last `token`.\n\n" +
+	"Close codes: 1001 the node stops; 1002 not a WebSocket frame; 1003 a binary message; 1007 not UTF-8; " +
+	"1008 too many messages, or the key was revoked; 1009 a message over 16 KiB.\n\n" +
+	"Browsers cannot send a key as a header here. They offer the subprotocols `shortline` and `key.KEY`."
 
-const aboutEvents = "The same events as on the WebSocket, each named by its `event` and with the message as `data`. Name stores with `store` (repeat it, up to 200), or a place, or both. " +
-	"The id of an event is the place in history that it stands for. With `Last-Event-ID` the stream begins, as always, with how everything is now, as soon as this node has caught up with that " +
-	"(for 2 seconds at most): nothing that counts is missed, values in between are."
+const aboutEvents = "The `data` of each event is a `LiveEvent`, as on the WebSocket. Its name is that of the member " +
+	"`event`. Name stores with `store`, or a place, or both.\n\n" +
+	"The stream begins with how everything is now. With `Last-Event-ID` the node first waits up to 2 seconds " +
+	"to catch up with that event. Values in between are not sent again."
 
 func liveSocketParams() []*huma.Param {
 	header := func(name, description string) *huma.Param {

@@ -45,6 +45,7 @@ type liveEvent struct {
 	Errors   []shortline.FieldError
 	closed   ws.StatusCode // the server said so, and why
 	closedBy string
+	text     []byte // as it came
 }
 
 type liveStore struct {
@@ -141,7 +142,7 @@ func (s *socket) next(t testing.TB) liveEvent {
 		case ws.OpPong:
 			return liveEvent{Event: "frame-pong", Detail: string(f.Payload)}
 		default:
-			var e liveEvent
+			e := liveEvent{text: f.Payload}
 			if err := json.Unmarshal(f.Payload, &e); err != nil {
 				t.Fatalf("%v in %s", err, f.Payload)
 			}

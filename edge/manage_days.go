@@ -25,9 +25,9 @@ type DaysAnswer struct {
 type PastHour struct {
 	At         time.Time `json:"at" doc:"Beginning of the hour"`
 	Reports    int       `json:"reports" minimum:"0" doc:"How many reports came in this hour"`
-	MeanWaitS  *int      `json:"mean_wait_s" nullable:"true" doc:"null without reports"`
-	MaxWaitS   *int      `json:"max_wait_s" nullable:"true" doc:"null without reports"`
-	UsualWaitS *int      `json:"usual_wait_s" nullable:"true" doc:"At this hour of the week; null if not known"`
+	MeanWaitS  *int      `json:"mean_wait_s" nullable:"true" doc:"The mean wait in seconds; null without reports"`
+	MaxWaitS   *int      `json:"max_wait_s" nullable:"true" doc:"The longest wait in seconds; null without reports"`
+	UsualWaitS *int      `json:"usual_wait_s" nullable:"true" doc:"The usual wait at this hour; null if not known"`
 }
 
 // getDays answers GET /v1/stores/{id}/days.

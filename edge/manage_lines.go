@@ -16,7 +16,7 @@ type LinesAnswer struct {
 	Complete bool      `json:"complete" doc:"false: there are more than 100,000 stores, and none is listed"`
 
 	IDs        []string `json:"ids" doc:"The nth entries of all lists belong to one store"`
-	Open       []*bool  `json:"open" doc:"null where nobody can tell"`
+	Open       []*bool  `json:"open" doc:"Whether it is open now; null where nobody can tell"`
 	WaitS      []*int   `json:"wait_s" doc:"The expected wait now; null if it is not known, or the store is closed"`
 	Basis      []string `json:"basis" doc:"What wait_s rests on: report, report_and_usual or usual; else empty"`
 	UsualWaitS []*int   `json:"usual_wait_s" doc:"The usual wait at this hour; null if not known, or closed"`

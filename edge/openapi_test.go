@@ -32,7 +32,7 @@ func TestDocumentIsValid(t *testing.T) {
 }
 
 // undocumented are the paths of the public port that the document leaves out: they serve the document itself, and the console.
-var undocumented = []string{"/", "/docs", "/openapi.json", "/shortline.js", "/problems/not-found"}
+var undocumented = []string{"/", "/docs", "/docs.js", "/openapi.json", "/shortline.js", "/problems/not-found"}
 
 // TestDocumentHasEveryRoute asks for every call of the document, and with every other method on its path; and for every
 // call of the contract whether it is in both or in neither.
@@ -95,6 +95,9 @@ func TestDocumentNotices(t *testing.T) {
 		{"GET", "/v1/nearby?lat=0&lng=0", "", [][2]string{{`"distance_m":0`, `"distance_m":"0"`}, {`"distance_m":0`, `"distance":0`}, {`"region":"local",`, ``}, {`"next_cursor":null`, `"next_cursor":7`},
 			{`"length":1`, `"length":-1`}, {`"length":1`, `"length":1.5`}, {`"usual_length":null,`, ``}, {`"name":"A"`, `"name":5`}, {`"open":null`, `"open":"no"`}, {`"address":{}`, `"address":[]`},
 			{`"updated_at":"2026`, `"updated_at":"x2026`}, {`"lag_s":`, `"lag_s":-1`}, {`{"stores"`, `{"extra":1,"stores"`}}},
+		{"GET", "/v1/nearby?lat=0&lng=0&limit=1", "", [][2]string{{`"name":"A",`, ``}, {`"age_s"`, `"x":1,"age_s"`}}},
+		{"GET", "/v1/nearby?lat=9&lng=9", "", [][2]string{{`"stores":[]`, `"stores":null`}}},
+		{"GET", "/v1/nearby?lat=0&lng=0&fields=id,queue", "", [][2]string{{`"a"`, `1`}, {`"length":1,`, ``}}},
 		{"GET", "/v1/stores/a", "", [][2]string{{`"name":"A",`, ``}, {`"lat":0`, `"lat":null`}, {`"lat":0`, `"latitude":0`}, {`"tags":["t"]`, `"tags":"t"`}, {`"id":"a"`, `"id":"a b"`}}},
 		{"GET", "/v1/stores/a/queue", "", [][2]string{{`"length":1`, `"length":true`}, {`"age_s":`, `"age":`}, {`"wait_s":60,`, ``}}},
 		{"POST", "/v1/stores/a/queue", `{"length":2}`, [][2]string{{`"applied":true,`, ``}, {`"clamped":false`, `"clamped":0`}}},
@@ -171,7 +174,7 @@ func TestDocsPage(t *testing.T) {
 		token := z.Token()
 		switch kind {
 		case html.StartTagToken:
-			if token.Data == "script" || token.Data == "iframe" || token.Data == "object" {
+			if token.Data == "iframe" || token.Data == "object" {
 				t.Errorf("there is a <%s>", token.Data)
 			}
 			if !slices.Contains(voidElements, token.Data) {
@@ -184,9 +187,9 @@ func TestDocsPage(t *testing.T) {
 						t.Errorf("the id %s is there twice", a.Val)
 					}
 					ids[a.Val] = true
-				case a.Key == "href":
+				case a.Key == "href" || a.Key == "src":
 					links = append(links, a.Val)
-				case a.Key == "src" || a.Key == "srcset" || a.Key == "action" || strings.HasPrefix(a.Key, "on"):
+				case a.Key == "srcset" || a.Key == "action" || strings.HasPrefix(a.Key, "on"):
 					t.Errorf("<%s> has %s=%q", token.Data, a.Key, a.Val)
 				}
 			}
@@ -246,7 +249,7 @@ func TestProblemPages(t *testing.T) {
 
 func TestDocumentsAreCached(t *testing.T) {
 	n := newTestNode(t)
-	for _, path := range []string{"/docs", "/openapi.json", "/shortline.js"} {
+	for _, path := range []string{"/docs", "/docs.js", "/openapi.json", "/shortline.js"} {
 		rep := n.get(t, path).want(t, 200)
 		tag := rep.header.Get("ETag")
 		if tag == "" || !strings.Contains(rep.header.Get("Cache-Control"), "max-age") {

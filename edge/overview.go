@@ -196,8 +196,8 @@ func (longitude) Schema(huma.Registry) *huma.Schema { return &huma.Schema{Type: 
 type HeatLoad struct {
 	Stores     int      `json:"stores" minimum:"1" doc:"How many stores the cell has"`
 	Reporting  int      `json:"reporting" minimum:"0" doc:"Stores whose line is known now"`
-	People     int64    `json:"people" minimum:"0" doc:"Expected to wait in all of them"`
-	MeanLength *float64 `json:"mean_length" nullable:"true" doc:"Over those whose line is known"`
+	People     int64    `json:"people" minimum:"0" doc:"How many people are expected to wait in them"`
+	MeanLength *float64 `json:"mean_length" nullable:"true" doc:"Mean length of the known lines"`
 	MeanWaitS  *int     `json:"mean_wait_s" nullable:"true" doc:"Mean of the known waits, in seconds"`
 }
 
@@ -290,7 +290,7 @@ type OverviewAnswer struct {
 	AsOf       time.Time   `json:"as_of" doc:"The answer holds all that was committed up to then"`
 	Stores     int         `json:"stores" minimum:"0" doc:"How many stores there are"`
 	Reporting  int         `json:"reporting" minimum:"0" doc:"Stores whose line is known now"`
-	People     int64       `json:"people" minimum:"0" doc:"Expected to wait in all of them"`
+	People     int64       `json:"people" minimum:"0" doc:"How many people are expected to wait in them"`
 	MeanLength *float64    `json:"mean_length" nullable:"true" doc:"Mean length of the known lines"`
 	MeanWaitS  *int        `json:"mean_wait_s" nullable:"true" doc:"Mean of the known waits, in seconds"`
 	Busiest    []BusyStore `json:"busiest" doc:"The ten stores with the longest wait"`
@@ -309,7 +309,7 @@ type BusyStore struct {
 // BusyCell is one of the cells with the most people.
 type BusyCell struct {
 	Cell string  `json:"cell" doc:"The H3 cell"`
-	Lat  float64 `json:"lat" doc:"Of its middle"`
+	Lat  float64 `json:"lat" doc:"Latitude of its middle"`
 	Lng  float64 `json:"lng" doc:"Longitude of its middle"`
 	HeatLoad
 }

@@ -249,10 +249,12 @@ func (r QueuesResult) MarshalJSON() ([]byte, error) {
 
 // queuesBody is the JSON of POST /v1/queues.
 type queuesBody struct {
-	Updates []struct {
-		ID shortline.StoreID `json:"id" doc:"The store's id"`
-		QueueBody
-	} `json:"updates" minItems:"1" maxItems:"1000" doc:"The reports, applied in order"`
+	Updates []storeReport `json:"updates" minItems:"1" maxItems:"1000" doc:"The reports, applied in order"`
+}
+
+type storeReport struct {
+	ID shortline.StoreID `json:"id" doc:"The store's id"`
+	QueueBody
 }
 
 // postQueues answers POST /v1/queues. One update that is refused does not touch its neighbours.

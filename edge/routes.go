@@ -2,7 +2,6 @@ package edge
 
 import (
 	"net/http"
-	"reflect"
 
 	"github.com/danielgtaylor/huma/v2"
 	"github.com/labstack/echo/v4"
@@ -54,7 +53,7 @@ func (s *Server) publicRoutes() []route {
 		{http.MethodPost, "/v1/stores/:id/queue", acceptForm(s.postQueue), operation{
 			id: "postQueue", tag: "Queues", summary: "Report the queue of a store", params: []*huma.Param{idempotencyParam()}, body: queueRequestBody(),
 			scope: shortline.ScopeQueueWrite, answer: QueueAnswer{}, headers: map[string]string{"Idempotent-Replayed": aboutReplay}, token: true,
-			description: "Takes exactly one of `length` and `delta`. A result below 0 or above 1,000,000 is clamped, and said so. A `length` observed before what is stored, or an observation in the future, is not applied, and said so.",
+			description: "Takes exactly one of `length`, `delta`, `wait_s` and `closed_until`. A result below 0 or above 1,000,000 is clamped, and said so. A `length` observed before what is stored, or an observation in the future, is not applied, and said so.",
 			problems:    writeProblems(kindNotFound, kindTooLarge, kindMedia, kindIdempotency)}},
 		{http.MethodPost, "/v1/queues", bare(s.postQueues), operation{
 			id: "postQueues", tag: "Queues", summary: "Report many queues", params: []*huma.Param{idempotencyParam()}, body: jsonBody(queuesBody{}),
@@ -143,34 +142,6 @@ func optionalBody(v any) *huma.RequestBody {
 	return b
 }
 
-// bodySchema writes the schema of a request body in place: what a client sends need not have a name.
-func bodySchema(v any) *huma.Schema {
-	registry := huma.NewMapRegistry("#/components/schemas/", huma.DefaultSchemaNamer)
-	t := reflect.TypeOf(v)
-	schema := registry.Schema(t, false, t.Name())
-	inline(schema, registry)
-	if _, ok := v.(StoreAnswer); ok {
-		schema.Required = []string{"name", "lat", "lng"} // the id is in the path
-	}
-	return schema
-}
-
-// inline replaces references by what they refer to; request bodies do not refer to themselves.
-func inline(s *huma.Schema, registry huma.Registry) {
-	for name, p := range s.Properties {
-		if p.Ref != "" {
-			s.Properties[name] = registry.SchemaFromRef(p.Ref)
-		}
-		inline(s.Properties[name], registry)
-	}
-	if s.Items != nil {
-		if s.Items.Ref != "" {
-			s.Items = registry.SchemaFromRef(s.Items.Ref)
-		}
-		inline(s.Items, registry)
-	}
-}
-
 func nearbyParams() []*huma.Param {
 	number := func(low, high float64) *huma.Schema {
 		return &huma.Schema{Type: huma.TypeNumber, Minimum: &low, Maximum: &high}
@@ -194,7 +165,8 @@ func nearbyParams() []*huma.Param {
 		query("brand", "Only stores of this brand, upper or lower case", text()),
 		query("cursor", "The `next_cursor` of the page before, with the same place and filters", text()),
 		query("fields", "The members that stores shall have, separated by commas: `id,name,distance_m,queue`. "+
-			"`brand`, `tags`, `hours` and `phone` come only if they are named here", text()),
+			"`brand`, `tags`, `hours` and `phone` come only if they are named here. "+
+			"Members that are not named are left out, even those that `NearbyStore` requires", text()),
 		consistencyParam(),
 		query("at", "A time within the next 14 days: `open` and `open_now` are of then, `sort` and `max_wait` go by the line that is expected then, and each store has it as `expected`", &huma.Schema{Type: huma.TypeString, Format: "date-time"}),
 		query("speed", "Metres a second, for `sort=fastest`", &huma.Schema{Type: huma.TypeNumber, Minimum: ptr(minSpeed), Maximum: ptr(float64(maxSpeed)), Default: defaultSpeed}),

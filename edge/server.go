@@ -249,11 +249,7 @@ func New(cfg Config, deps Deps) (*Server, error) {
 		s.register(e, admin)
 		routes = append(routes, admin...)
 	}
-	openapi, page, err := newDocuments(cfg.Version, routes)
-	if err != nil {
-		return nil, err
-	}
-	s.register(e, s.documentRoutes(openapi, page))
+	s.register(e, s.documentRoutes(routes))
 	pages, err := s.consoleRoutes()
 	if err != nil {
 		return nil, err

@@ -33,6 +33,12 @@ type SearchStore struct {
 	Address   *shortline.Address `json:"address" doc:"May be empty; null only while the database cannot be read"`
 }
 
+// TransformSchema adds what tags cannot say: the address is an object or null.
+func (SearchStore) TransformSchema(_ huma.Registry, s *huma.Schema) *huma.Schema {
+	orNull(s, "address")
+	return s
+}
+
 func (s *Server) searchRoute() route {
 	param := func(name, description string, example any, schema huma.Schema) *huma.Param {
 		return &huma.Param{Name: name, In: "query", Required: name == "q", Description: description, Example: example,

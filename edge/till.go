@@ -17,7 +17,7 @@ import (
 // TillState is what a till shows.
 type TillState struct {
 	QueueState
-	Name    string    `json:"name" doc:"Of the store; its id while the name cannot be read"`
+	Name    string    `json:"name" doc:"The store's name; its id while the name cannot be read"`
 	Closed  bool      `json:"closed" doc:"The store is closed, by its hours or by closed_until"`
 	Now     time.Time `json:"now" doc:"The node's clock, by which a till dates its taps"`
 	Skipped int       `json:"skipped" doc:"How many of the taps sent were not applied"`
