@@ -20,7 +20,7 @@ VERSION     := $(shell git describe --tags --always --dirty 2>/dev/null || echo 
 export CGO_ENABLED = 1
 
 .DEFAULT_GOAL := help
-.PHONY: help run shops build client console test browser check lint chaos versions long bench measure-moves fuzz clean rules
+.PHONY: help run shops build client console test browser generators check lint chaos versions long bench measure-moves fuzz clean rules
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z]+:.*## / { printf "make %-12s %s\n", $$1, $$2 }' $(firstword $(MAKEFILE_LIST))
@@ -60,7 +60,7 @@ console: ## build the map console from edge/console/src into edge/console/dist, 
 test long: export SHORTLINE_REQUIRE_SERVERS = 1
 
 test: ## run all tests (RACE=-race: with the race detector)
-	@scripts/setup go cc redis postgres pgbouncer nginx haproxy caddy mosquitto chromium node promtool
+	@scripts/setup go cc redis postgres pgbouncer nginx haproxy caddy mosquitto chromium node curl promtool
 	@echo "==> go test $(RACE) ./..."
 	@$(GO) build $(RACE) ./... # first, for the tests start many processes and want the cores
 	@$(GO) test $(RACE) -timeout $(TIMEOUT) ./...
@@ -68,7 +68,7 @@ test: ## run all tests (RACE=-race: with the race detector)
 
 # Built as go test builds, so that all of it but the program is there already.
 browser: ## use the map console in Chromium, with Playwright, over one node and three regions (part of make test; ARGS=)
-	@if scripts/setup go cc redis postgres nginx chromium poppler node; then \
+	@if scripts/setup go cc redis postgres nginx chromium poppler node curl; then \
 		echo "==> Playwright in edge/console/e2e" && $(GO) build -o bin/shortline-tested ./cmd/shortline && \
 		(cd edge/client/js && npm ci --silent) && \
 		cd edge/console/e2e && PLAYWRIGHT_SKIP_BROWSER_DOWNLOAD=1 npm ci --silent --no-audit --no-fund && \
@@ -77,6 +77,12 @@ browser: ## use the map console in Chromium, with Playwright, over one node and 
 		echo "==> SKIPPED: without Node.js, Chromium, PostgreSQL and Redis the console is not tested in a browser"; \
 		[ -z "$$CI" ] && [ "$$SHORTLINE_REQUIRE_SERVERS" != 1 ]; \
 	fi
+
+generators: ## lint /openapi.json, and run the clients that four generators make of it
+	@scripts/setup go cc vite curl
+	@echo "==> edge/generators"
+	@$(GO) build -o bin/shortline-tested ./cmd/shortline
+	@edge/generators/check
 
 check: lint ## all that a change must pass: make lint, then make test with the race detector
 	@$(MAKE) --no-print-directory test RACE=-race
@@ -127,7 +133,7 @@ long: export SHORTLINE_TEST_LONG = 1
 long: export SHORTLINE_TEST_CALM = 15m
 long: then = $(MAKE) --no-print-directory# by another name, or make -n would run the tests too
 long: ## run all tests at their full length, then make browser, make versions and make chaos (DURATION=10m): for a night, as root, on a machine with nothing else to do
-	@scripts/setup go cc redis postgres pgbouncer nginx haproxy caddy mosquitto chromium node promtool nft
+	@scripts/setup go cc redis postgres pgbouncer nginx haproxy caddy mosquitto chromium node curl promtool nft
 	@echo "==> go test ./... at full length"
 	@$(GO) build ./...
 	@failed=; \
