@@ -2,6 +2,7 @@ package client_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log"
 	"time"
@@ -146,6 +147,32 @@ func ExampleClient_Map() {
 		}
 	}
 	// Output: kiosk 52.53 13.4 60
+}
+
+// Two people edit the same version of a store. The second does not overwrite the first.
+func ExampleClient_PutStoreIf() {
+	c, stop := exampleClient()
+	defer stop()
+	ctx := context.Background()
+
+	read, err := c.Store(ctx, "kiosk", client.ReadOptions{})
+	if err != nil {
+		log.Fatal(err)
+	}
+	for _, name := range []string{"Anna's Kiosk", "Ben's Kiosk"} {
+		read.Name = name
+		switch _, err := c.PutStoreIf(ctx, read.Store, client.Condition{Match: read.ETag}); {
+		case errors.Is(err, client.ErrConditionFailed):
+			fmt.Println(name, "is refused: read the store again")
+		case err != nil:
+			log.Fatal(err)
+		default:
+			fmt.Println(name, "is saved")
+		}
+	}
+	// Output:
+	// Anna's Kiosk is saved
+	// Ben's Kiosk is refused: read the store again
 }
 
 func ExampleClient_NewLive() {

@@ -18,5 +18,7 @@ func TestMutants(t *testing.T) {
 			Tests: map[string]string{"TestLiveKeepsToRetryAfter": "it came back after"}},
 		{Name: "the named server is dropped", Edits: never("live_route.go", "!slices.Contains(urls, named)"),
 			Tests: map[string]string{"TestNamedServerStays": "want"}},
+		{Name: "a lost answer becomes a conflict", Edits: never("call.go", "maybeApplied && "),
+			Tests: map[string]string{"TestOwnWriteIsNoConflict": "a write that was applied"}},
 	})
 }

@@ -3,6 +3,7 @@ import { expect, type Page, type Route, type WebSocket } from "@playwright/test"
 import { loadClient, test } from "./clients";
 
 const once = (page: Page, url: string, handle: (route: Route) => unknown) => page.route(url, handle, { times: 1 });
+const loseAnswer = (route: Route) => route.fetch().then(() => route.abort());
 const busy = (after: string) => (route: Route) => route.fulfill({ status: 429, headers: { "Retry-After": after } });
 
 test("search, fields and a later time", async ({ page, shop }) => {
@@ -19,6 +20,38 @@ test("search, fields and a later time", async ({ page, shop }) => {
     ];
   }, shop.key);
   expect(got).toEqual([["Café & Co"], [{ id: "b", brand: "B", tags: ["x", "y"] }], expect.any(Number)]);
+});
+
+test("conditional writes from another origin", async ({ page, watch, shop }) => {
+  const origin = shop.url.replace("127.0.0.1", "shop.localhost");
+  watch.allow(new URL(origin).host);
+  await loadClient(page, origin);
+  const got = await page.evaluate(async ([server, key]) => {
+    const s = new lib.Shortline({ server, key });
+    const outcome = (call: Promise<unknown>) => call.then(() => "ok", (e) => e.status ?? e.name);
+    const { store, etag } = await s.store("a");
+    const saved = await s.putStore({ ...store, name: "Anna's" }, { ifMatch: etag });
+    return [
+      await outcome(s.putStore({ ...store, name: "Ben's" }, { ifMatch: etag })),
+      await outcome(s.putStore(store, { ifNoneMatch: "*" })),
+      await outcome(s.deleteStore("a", { ifMatch: etag })),
+      await outcome(s.deleteStore("a", { ifMatch: "" })),
+      await outcome(s.deleteStore("..")),
+      (await s.store("a")).store.name,
+      await outcome(s.deleteStore("a", { ifMatch: saved.etag })),
+    ];
+  }, [shop.url, shop.key]);
+  expect(got).toEqual([412, 412, 412, "TypeError", "TypeError", "Anna's", "ok"]);
+});
+
+test("a write whose answer is lost is no conflict with itself", async ({ page, shop }) => {
+  await loadClient(page, shop.url);
+  await once(page, "**/stores/b", loseAnswer);
+  const create = (key: string) =>
+    new lib.Shortline({ key })
+      .putStore({ id: "b", name: "B", lat: 1, lng: 1 }, { ifNoneMatch: "*" })
+      .catch((e) => e.type);
+  expect(await page.evaluate(create, shop.key)).toBe("/problems/outcome-unknown");
 });
 
 for (const mutant of [undefined, { file: "client.js", condition: "call.idempotencyKey" }]) {
