@@ -2,6 +2,9 @@
 import { expect, type Page, type Route, type WebSocket } from "@playwright/test";
 import { loadClient, test } from "./clients";
 
+// To record the body of a HEAD answer, tracing sends a GET. That would take the only place of the full node below.
+test.use({ trace: "off" });
+
 const once = (page: Page, url: string, handle: (route: Route) => unknown) => page.route(url, handle, { times: 1 });
 const loseAnswer = (route: Route) => route.fetch().then(() => route.abort());
 const busy = (after: string) => (route: Route) => route.fulfill({ status: 429, headers: { "Retry-After": after } });
