@@ -160,7 +160,7 @@ func servesConsole(path string) bool {
 	case "/", "/app-worker.js", "/app.webmanifest", "/shortline.js", "/docs", "/docs.js", "/openapi.json", "/healthz":
 		return true
 	}
-	return strings.HasPrefix(path, "/assets/") || strings.HasPrefix(path, "/v1/")
+	return strings.HasPrefix(path, "/assets/") || strings.HasPrefix(path, "/streets/") || strings.HasPrefix(path, "/v1/")
 }
 
 func (s *Server) guardAdmin(r *http.Request, loopback bool) error {

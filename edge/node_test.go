@@ -59,6 +59,7 @@ type nodeSetup struct {
 	// adminAddr is what the admin listener says its address is, where it is set.
 	adminAddr net.Addr
 	elsewhere edge.Elsewhere
+	streets   *edge.Streets
 	// tls is that of edge.Deps; from, where it is set, is where connections to the public port say they come from.
 	tls   *tls.Config
 	audit *slog.Logger
@@ -126,6 +127,7 @@ func newTestNode(t testing.TB, setups ...func(*nodeSetup)) *testNode {
 		follower = setup.follower(n.feed)
 	}
 	n.server, err = edge.New(setup.edge, edge.Deps{
+		Streets: setup.streets,
 		Catalog: catalog, Feed: follower, Writer: n.batcher, Details: n.store, Stores: n.store, Rollups: n.store, View: setup.view, GeoIP: setup.geoIP, Metrics: registry, Now: n.clock.Now, Elsewhere: setup.elsewhere, Operator: setup.operator, TLS: setup.tls, Audit: setup.audit})
 	if err != nil {
 		t.Fatal(err)

@@ -141,6 +141,8 @@ type Deps struct {
 	View func() *regions.View
 	// GeoIP finds where an address is; nil: it is not known of any.
 	GeoIP func(netip.Addr) (geo.Point, bool)
+	// Streets is the street map of the pages; nil: they show coasts, borders and cities only.
+	Streets *Streets
 	// Notes are what /readyz tells beside its checks; a function for each name, which must not block.
 	Notes map[string]func() string
 	// Operator carries out operators' verbs; nil: there is no control plane, and this region is alone.
@@ -255,6 +257,11 @@ func New(cfg Config, deps Deps) (*Server, error) {
 		return nil, err
 	}
 	s.register(e, pages)
+	streets, err := streetRoutes(deps.Streets)
+	if err != nil {
+		return nil, err
+	}
+	s.register(e, streets)
 	compress, err := gzhttp.NewWrapper(gzhttp.MinSize(1024), gzhttp.SuffixETag("-gzip"))
 	if err != nil {
 		return nil, fmt.Errorf("set up compression: %w", err)
@@ -267,7 +274,7 @@ func New(cfg Config, deps Deps) (*Server, error) {
 		switch {
 		case strings.HasPrefix(r.URL.Path, "/v1/live"):
 			e.ServeHTTP(w, r)
-		case len(r.Header["Accept-Encoding"]) == 0:
+		case len(r.Header["Accept-Encoding"]) == 0, strings.HasPrefix(r.URL.Path, "/streets/"): // packed already
 			traced.ServeHTTP(w, r)
 		default:
 			compressed.ServeHTTP(w, r)

@@ -8,6 +8,7 @@ import (
 	"io"
 	"log/slog"
 	"os"
+	"path/filepath"
 	"strings"
 	"text/tabwriter"
 
@@ -17,6 +18,7 @@ import (
 	"github.com/shortline/shortline"
 	"github.com/shortline/shortline/edge/client"
 	"github.com/shortline/shortline/internal/demo"
+	"github.com/shortline/shortline/internal/node"
 	"github.com/shortline/shortline/internal/planet"
 	"github.com/shortline/shortline/regions"
 	"github.com/shortline/shortline/replication/postgres"
@@ -48,6 +50,7 @@ kept again.`
 type planetSettings struct {
 	o        planet.Options
 	regions  []string
+	streets  string
 	simulate bool
 	rate     float64
 	sized    [2]bool // --regions and --nodes were given, so that a planet that was kept has to have them
@@ -71,6 +74,7 @@ func newPlanetCommand(a *app) *cobra.Command {
 	f.BoolVar(&s.o.WAN, "wan", false, "delay TCP between regions, all but gossip, by the round trips there are between the real places")
 	f.BoolVar(&s.o.Async, "async", false, "acknowledge writes before another region has them")
 	f.StringVar(&s.o.Stores, "stores", "", "import the stores of this `file` instead of the demo stores, in any form that import reads")
+	f.StringVar(&s.streets, "map", "", mapUsage)
 	f.BoolVar(&s.simulate, "simulate", false, "move the queues of the stores with a daily rhythm; overwrites what is reported for them")
 	f.Float64Var(&s.rate, "simulate-rate", 200, "simulated updates a second over all stores")
 	f.StringVar(&s.o.Program, "program", "", "shortline `binary` that the nodes run (default: this one)")
@@ -82,7 +86,7 @@ func (s *planetSettings) validate() error {
 	for _, name := range s.regions {
 		s.o.Regions = append(s.o.Regions, regions.ID(strings.TrimSpace(name)))
 	}
-	faults := []error{s.o.Validate()}
+	faults := []error{s.o.Validate(), node.CheckMap(s.streets)}
 	if len(s.o.Regions) == 0 {
 		faults = append(faults, errors.New("--regions names no region"))
 	}
@@ -108,6 +112,13 @@ func (a *app) planet(ctx context.Context, s *planetSettings) (err error) {
 	}
 	if s.simulate && s.o.Stores == "" {
 		s.o.NodeArgs = append(s.o.NodeArgs, "--demo-past")
+	}
+	if s.streets != "" {
+		file, err := filepath.Abs(s.streets)
+		if err != nil {
+			return fmt.Errorf("--map: %w", err)
+		}
+		s.o.NodeArgs = append(s.o.NodeArgs, "--map", file)
 	}
 	var stores []shortline.Store
 	if s.simulate || s.o.Stores != "" { // a file that cannot be read had better be known now

@@ -41,6 +41,8 @@ func storeFlags(f *pflag.FlagSet, c *node.Config) {
 	f.StringVar(&r.Key, "redis-tls-key", "", "`file` of its private key")
 }
 
+const mapUsage = "PMTiles `file` with streets for the map, in the Protomaps or OpenMapTiles schema; see docs/map.md"
+
 // clientFlags say how clients reach a node, and how much of it each may use.
 func clientFlags(f *pflag.FlagSet, c *node.Config) {
 	e, t := &c.Edge, &c.PublicTLS
@@ -82,6 +84,7 @@ func clientFlags(f *pflag.FlagSet, c *node.Config) {
 		"of a proxy; default: the address of --listen, or the URL that a visitor came by")
 	f.StringSliceVar(&c.TrustProxies, "trust-proxy", nil, "`networks` of proxies, such as 10.0.0.0/8, whose headers "+
 		"about the client (X-Forwarded-For, -Proto, -Host, -Prefix, CDN location headers) count")
+	f.StringVar(&c.Map, "map", "", mapUsage)
 	f.StringVar(&c.GeoIP, "geoip", "", "`file` in MaxMind's format with the places of addresses; read again when it "+
 		"is replaced")
 	f.StringVar((*string)(&e.Steer.Steer), "steer", "hint", "off, hint (headers name a better region) or redirect "+

@@ -44,6 +44,9 @@ type Config struct {
 	GossipListen, GossipAdvertise, GossipKeyFile string
 	GossipKeys, Join                             []string
 
+	// Map is the PMTiles file of the street map; "": none.
+	Map string
+
 	// How clients are led to the nearest region.
 	RegionPoint, GeoIP        string
 	Capacity, SteerMargin     float64 // requests a second, kilometres
@@ -66,7 +69,7 @@ type Config struct {
 	Controller func(failover.Deps) failover.Deps
 }
 
-// Validate reports every fault at once, in one line, before anything is opened. It completes Edge, so New needs it.
+// Validate reports every fault at once, in one line, before anything starts. It completes Edge, so New needs it.
 func (c *Config) Validate() error {
 	c.Edge.NoPublicAdmin = !c.PublicAdmin
 	var f faults
@@ -74,6 +77,7 @@ func (c *Config) Validate() error {
 		c.Edge.Steer = edge.SteerConfig{}
 	} else {
 		c.completePlace(&f)
+		f = append(f, CheckMap(c.Map))
 	}
 	f = append(f, c.Edge.Validate())
 	for _, addr := range []struct{ flag, value string }{
@@ -173,3 +177,15 @@ var byteUnits = []struct {
 	name string
 	size Size
 }{{"GiB", 1 << 30}, {"MiB", 1 << 20}, {"KiB", 1 << 10}}
+
+// CheckMap tells what is wrong with the file of --map, if one is named.
+func CheckMap(name string) error {
+	if name == "" {
+		return nil
+	}
+	streets, err := edge.OpenStreets(name)
+	if err != nil {
+		return fmt.Errorf("--map: %w", err)
+	}
+	return streets.Close()
+}

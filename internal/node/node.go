@@ -8,6 +8,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"net"
 	"net/netip"
@@ -45,6 +46,7 @@ type Node struct {
 	feed    *replication.Feed
 	batcher *replication.Batcher
 	server  *edge.Server
+	streets *edge.Streets // nil: none
 
 	control       wiring
 	router        *forward.Router
@@ -84,6 +86,12 @@ func (n *Node) Run(ctx context.Context) (err error) {
 	defer TakeHangups(n.log)()
 	if c.Witness {
 		return n.runWitness(ctx)
+	}
+	if c.Map != "" {
+		if n.streets, err = edge.OpenStreets(c.Map); err != nil {
+			return fmt.Errorf("--map: %w", err)
+		}
+		defer func() { _ = n.streets.Close() }()
 	}
 	public, err := Listen("listen", c.Listen)
 	if err != nil {
@@ -191,7 +199,8 @@ func (n *Node) build(ctx context.Context, inFlight int) error {
 	n.server, err = edge.New(c.Edge, edge.Deps{
 		Catalog: catalog, Feed: n.feed, Writer: n.router, Details: details, Stores: n.store, Rollups: past,
 		View: n.view(), GeoIP: n.findAddr, Notes: n.notes(), Checks: n.checks(), Prepared: n.keyed.Load, Operator: n.operator(),
-		Rates: n.rates(), TLS: public, Audit: n.auditor(), Log: n.log, Metrics: n.registry, Tracing: n.tracing})
+		Rates: n.rates(), TLS: public, Audit: n.auditor(), Log: n.log, Metrics: n.registry, Tracing: n.tracing,
+		Streets: n.streets})
 	return err
 }
 
