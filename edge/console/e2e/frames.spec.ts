@@ -21,6 +21,7 @@ test("pans and zooms over 25,000 stores", async ({ page, watch, node }) => {
   const stores = page.waitForResponse(/\/v1\/map/);
   await open(page, watch, n.url);
   await stores;
+  await expect(page.locator(".maplibregl-canvas")).toBeVisible();
   await expect(page.locator(".figures")).toContainText("25,000");
 
   const frames = (many: number) =>

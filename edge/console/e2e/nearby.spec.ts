@@ -10,7 +10,7 @@ test("finds the nearest stores by a click, and sees one change", async ({ page, 
   for (const s of stores) await n.report(s.id, 3);
   await open(page, watch, n.url);
   await expect(page.locator(".figures")).toContainText("24"); // eight times three are waiting
-  await expect(page.locator(".map .maplibregl-ctrl-zoom-in")).toHaveCount(webgl ? 1 : 0);
+  await expect(page.locator(".maplibregl-canvas")).toHaveCount(webgl ? 1 : 0);
   await expect(page.locator(".plain-map")).toHaveCount(webgl ? 0 : 1);
   await clickMap(page);
   await expect(page.locator(".row")).toHaveCount(5);

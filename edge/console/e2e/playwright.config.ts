@@ -40,7 +40,7 @@ export default defineConfig({
   },
   projects: [
     { name: "plain", testIgnore: ["frames.spec.ts", "slow.spec.ts", "readme.spec.ts"], use: plain },
-    { name: "webgl", testMatch: ["nearby.spec.ts", "proxy.spec.ts", "slow.spec.ts", "frames.spec.ts"], use: webgl },
+    { name: "webgl", testMatch: "{nearby,proxy,slow,streets,frames}.spec.ts", use: webgl },
     { name: "readme", testMatch: "readme.spec.ts", use: pictures },
   ],
 });

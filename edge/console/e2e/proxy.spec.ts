@@ -10,7 +10,7 @@ test("the console works under a path of nginx", async ({ page, watch, node }, in
   await behindNginx(n.url, async (base) => {
     await open(page, watch, base); // without the last slash
     await expect(page.locator(".figures")).toContainText("3");
-    await expect(page.locator(".map .maplibregl-ctrl-zoom-in, .plain-map")).toHaveCount(1);
+    await expect(page.locator(test.info().project.name === "webgl" ? ".maplibregl-canvas" : ".plain-map")).toBeVisible();
     await clickMap(page);
     await expect(page.locator(".row-wait")).toContainText("3 in line");
     await n.report("a", 47);

@@ -30,6 +30,7 @@ export function App() {
   // The list comes first. On a slow network everything else would take its bandwidth.
   const [listed, setListed] = useState(false);
   const { host, map, failed } = useMap(listed || view !== undefined);
+  useEffect(() => map?.setUnits(units), [map, units]);
   useInstalled(listed && !view);
 
   return (

@@ -11,21 +11,26 @@ export const waitStops: [number, string][] = [
 ];
 export const unknownWait = "#93a1b3";
 
-export interface Palette {
-  sea: string;
-  land: string;
-  border: string;
-  label: string;
-  city: string;
-  halo: string;
-  ring: string;
-  clusterInk: string;
-}
-
-export const palettes: Record<Theme, Palette> = {
-  light: { sea: "#dfe9f1", land: "#f7f6f2", border: "#c5ccd3", label: "#8a95a1", city: "#4d5a67", halo: "#f7f6f2", ring: "#ffffff", clusterInk: "#10202f" },
-  dark: { sea: "#0d1620", land: "#1b2632", border: "#33424f", label: "#6f7f8e", city: "#a9b7c4", halo: "#1b2632", ring: "#0d1620", clusterInk: "#0a141d" },
+/** The base map is pale, so that only waits have strong colours. */
+const light = {
+  sea: "#d3e3ef", land: "#f7f6f2", border: "#c5ccd3", label: "#8a95a1", city: "#4d5a67", halo: "#f7f6f2",
+  ring: "#ffffff", clusterInk: "#10202f",
+  green: "#d9ead0", building: "#eae7e0", kerb: "#d9d6cf", road: "#ffffff", mainRoad: "#fff8de", highway: "#f6e5bd",
+  streetName: "#646e78", waterName: "#4a7296",
 };
+export type Palette = typeof light;
+
+const dark: Palette = {
+  sea: "#0d1620", land: "#1b2632", border: "#33424f", label: "#6f7f8e", city: "#a9b7c4", halo: "#1b2632",
+  ring: "#0d1620", clusterInk: "#0a141d",
+  green: "#1a302f", building: "#222f3c", kerb: "#293745", road: "#334353", mainRoad: "#435567", highway: "#5b6270",
+  streetName: "#9aa9b7", waterName: "#7ba3c7",
+};
+export const palettes: Record<Theme, Palette> = { light, dark };
+
+/** The value of a CSS variable of the page, such as "--accent". */
+export const themeColour = (name: string): string =>
+  getComputedStyle(document.documentElement).getPropertyValue(name).trim() || "#888888";
 
 function rgb(hex: string): [number, number, number] {
   const n = parseInt(hex.slice(1), 16);

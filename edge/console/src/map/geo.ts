@@ -39,3 +39,13 @@ export function around(places: Place[]): { west: number; south: number; east: nu
   const lats = places.map((p) => p.lat);
   return { west: Math.min(...lngs), south: Math.min(...lats), east: Math.max(...lngs), north: Math.max(...lats) };
 }
+
+/** Two short strokes at the end of a line. */
+export function arrowhead(points: [number, number][]): [number, number][][] {
+  const [x1, y1] = points[points.length - 1];
+  const [x0, y0] = points[Math.max(0, points.length - 4)];
+  const length = Math.hypot(x1 - x0, y1 - y0) || 1;
+  const back = Math.min(length, 4);
+  const [ux, uy] = [((x1 - x0) / length) * back, ((y1 - y0) / length) * back];
+  return [0.45, -0.45].map((side) => [[x1, y1], [x1 - ux - uy * side, y1 - uy + ux * side]]);
+}

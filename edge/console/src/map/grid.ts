@@ -1,43 +1,48 @@
-// Clusters for the plain map: stores of one square of a grid become one.
+// Clusters for the plain surface.
+import { scale, toX, toY, type Point } from "./camera";
+import { apartFrom, clusterReach } from "./surface";
 import { shadeAt, unknown, type Stores } from "./world";
 
-export interface Cluster {
-  /** The middle, in the projection's units. */
-  x: number;
-  y: number;
+export interface Cluster extends Point {
   count: number;
   /** The mean wait of those that have reported, or what shade() says of the only one. */
   shade: number;
-  /** The index of the store, if it is one; null for several. */
-  store: number | null;
+  /** Indexes of its stores. */
+  members: number[];
 }
 
-/** Gathers the stores in squares of `side`; each is by itself where `single`. */
-export function clusters(s: Stores, side: number, single: boolean, toX: (lng: number) => number, toY: (lat: number) => number): Cluster[] {
-  const squares = new Map<number, Cluster & { sum: number; known: number }>();
-  const out: Cluster[] = [];
-  for (let i = 0; i < s.ids.length; i++) {
-    const [x, y, n, value] = [toX(s.lng[i]), toY(s.lat[i]), s.n?.[i] ?? 1, shadeAt(s, i)];
-    if (single) {
-      out.push({ x, y, count: n, shade: value, store: n === 1 ? i : null });
-      continue;
+const row = 2 ** 15; // more squares than the world is wide at any level with clusters
+const neighbours = [0, -1, 1].flatMap((x) => [0, -1, 1].map((y) => x * row + y));
+
+/** Each store joins a cluster whose first store is within reach, or starts one. A grid finds the clusters nearby. */
+export function clusters(s: Stores, level: number): Cluster[] {
+  const points = s.ids.map((_, i) => ({ x: toX(s.lng[i]), y: toY(s.lat[i]) }));
+  if (level >= apartFrom) return points.map((_, i) => summarize(s, points, [i]));
+  const reach = clusterReach / scale(level);
+  const squares = new Map<number, number[][]>();
+  points.forEach(({ x, y }, i) => {
+    const key = Math.floor(x / reach) * row + Math.floor(y / reach);
+    const reaches = (group: number[]) => (points[group[0]].x - x) ** 2 + (points[group[0]].y - y) ** 2 <= reach ** 2;
+    for (const step of neighbours) {
+      const group = squares.get(key + step)?.find(reaches);
+      if (group) return void group.push(i);
     }
-    const key = Math.floor(x / side) * 0x100000 + Math.floor(y / side);
-    const c = squares.get(key);
-    if (!c) {
-      squares.set(key, { x, y, count: n, shade: value, store: n === 1 ? i : null, sum: n * Math.max(value, 0), known: value >= 0 ? n : 0 });
-      continue;
-    }
-    c.x += ((x - c.x) * n) / (c.count + n);
-    c.y += ((y - c.y) * n) / (c.count + n);
-    c.count += n;
-    c.store = null;
-    c.sum += n * Math.max(value, 0);
-    c.known += value >= 0 ? n : 0;
+    squares.set(key, [...(squares.get(key) ?? []), [i]]);
+  });
+  return [...squares.values()].flat().map((members) => summarize(s, points, members));
+}
+
+function summarize(s: Stores, points: Point[], members: number[]): Cluster {
+  let [x, y, count, waits, known] = [0, 0, 0, 0, 0];
+  for (const i of members) {
+    const n = s.n?.[i] ?? 1;
+    const shade = shadeAt(s, i);
+    x += n * points[i].x;
+    y += n * points[i].y;
+    count += n;
+    waits += n * Math.max(shade, 0);
+    known += shade >= 0 ? n : 0;
   }
-  for (const c of squares.values()) {
-    if (c.store === null) c.shade = c.known > 0 ? c.sum / c.known : unknown;
-    out.push(c);
-  }
-  return out;
+  const shade = count === 1 ? shadeAt(s, members[0]) : known > 0 ? waits / known : unknown;
+  return { x: x / count, y: y / count, count, shade, members };
 }

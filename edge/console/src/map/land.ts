@@ -1,39 +1,30 @@
-// The base map, from this server: the countries of Natural Earth, finer near cities, and the larger cities of GeoNames.
-import type { Feature, FeatureCollection, MultiLineString, MultiPolygon, Point, Polygon, Position } from "geojson";
+// The built-in base map: the countries of Natural Earth and the larger cities of GeoNames.
+import type { Feature, FeatureCollection, MultiLineString, MultiPolygon, Polygon, Position } from "geojson";
 import { feature, mesh } from "topojson-client";
 import type { GeometryCollection, Topology } from "topojson-specification";
-import citiesURL from "./cities.json?url";
-import url from "./countries.json?url";
+import type { Place } from "../api/types";
+
+/** Only outline.json has codes (ISO 3166), and not for disputed areas. */
+type Country = { name: string; code?: string };
+export type LandFile = Topology<{ countries: GeometryCollection<Country> }>;
+export type CitiesFile = [name: string, lat: number, lng: number, thousands: number, capital?: 1][];
+
+/** Size is the area in square degrees. */
+type Label = Country & Place & { size: number };
+/** Size is in thousands of people. */
+export type City = Place & { name: string; size: number; capital: boolean };
 
 export interface Land {
-  countries: FeatureCollection<Polygon | MultiPolygon, { name: string }>;
+  countries: FeatureCollection<Polygon | MultiPolygon, Country>;
   borders: Feature<MultiLineString>;
-  /** Size is the area in square degrees. */
-  labels: FeatureCollection<Point, { name: string; size: number }>;
-  /** Size is in thousands of people. */
-  cities: FeatureCollection<Point, { name: string; size: number; capital: boolean }>;
+  /** The largest first. */
+  labels: Label[];
 }
 
-/** name, latitude, longitude, thousands of people, 1 for a capital */
-type City = [string, number, number, number, 1?];
+export const readCities = (file: CitiesFile): City[] =>
+  file.map(([name, lat, lng, size, capital]) => ({ name, lat, lng, size, capital: capital === 1 }));
 
-let loading: Promise<Land> | null = null;
-
-export function loadLand(): Promise<Land> {
-  return (loading ??= load().catch((e) => {
-    loading = null;
-    throw e;
-  }));
-}
-
-async function get<T>(url: string): Promise<T> {
-  const response = await fetch(url);
-  if (!response.ok) throw new Error(`the base map answers ${response.status}`);
-  return response.json();
-}
-
-async function load(): Promise<Land> {
-  const [topology, cities] = await Promise.all([get<Topology<{ countries: GeometryCollection<{ name: string }> }>>(url), get<City[]>(citiesURL)]);
+export function readLand(topology: LandFile): Land {
   const countries = feature(topology, topology.objects.countries) as Land["countries"];
   for (const { geometry: g } of countries.features) {
     g.coordinates = (g.type === "Polygon" ? g.coordinates.map(whole) : g.coordinates.map((polygon) => polygon.map(whole))) as typeof g.coordinates;
@@ -43,12 +34,14 @@ async function load(): Promise<Land> {
   return {
     countries,
     borders: { type: "Feature", properties: {}, geometry: borders },
-    labels: { type: "FeatureCollection", features: countries.features.map(label).filter((f) => f !== null) },
-    cities: {
-      type: "FeatureCollection",
-      features: cities.map(([name, lat, lng, size, capital]) => ({ type: "Feature", properties: { name, size, capital: capital === 1 }, geometry: { type: "Point", coordinates: [lng, lat] } })),
-    },
+    labels: countries.features.map(label).sort((a, b) => b.size - a.size),
   };
+}
+
+/** The countries' labels in a language. The browser knows their names. */
+export function countryNames(land: Land | null, language: string): Label[] {
+  const names = new Intl.DisplayNames(language, { type: "region" });
+  return (land?.labels ?? []).map((l) => ({ ...l, name: (l.code && names.of(l.code)) || l.name }));
 }
 
 /** A line whose longitudes go on past 180 degrees instead of jumping to the other side. */
@@ -66,17 +59,11 @@ function whole(ring: Position[]): Position[] {
   return [...out, [last[0], pole], [first[0], pole], first];
 }
 
-/** A country's name in the middle of its largest part; null for what has none. */
-function label(country: Land["countries"]["features"][number]): Feature<Point, { name: string; size: number }> | null {
-  const g = country.geometry;
-  const rings = (g.type === "Polygon" ? [g.coordinates] : g.coordinates).map((polygon) => polygon[0]);
-  let best: { area: number; at: Position } | null = null;
-  for (const ring of rings) {
-    const middle = centroid(ring);
-    if (!best || middle.area > best.area) best = middle;
-  }
-  if (!best || !country.properties.name) return null;
-  return { type: "Feature", properties: { name: country.properties.name, size: best.area }, geometry: { type: "Point", coordinates: best.at } };
+/** A country's label is in the middle of its largest part. */
+function label({ geometry: g, properties }: Land["countries"]["features"][number]): Label {
+  const parts = (g.type === "Polygon" ? [g.coordinates] : g.coordinates).map((polygon) => centroid(polygon[0]));
+  const { area, at } = parts.reduce((a, b) => (a.area >= b.area ? a : b));
+  return { ...properties, size: area, lng: at[0], lat: at[1] };
 }
 
 function centroid(ring: Position[]): { area: number; at: Position } {

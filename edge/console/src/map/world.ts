@@ -1,4 +1,4 @@
-// The map that all views share. There are two: one by MapLibre GL, and a plain one where the browser has no WebGL.
+// The map that all views share. This is all that they know of it; map.ts implements it.
 import type { Place } from "../api/types";
 import type { Theme } from "../ui/theme";
 
@@ -27,7 +27,7 @@ export const shadeAt = (s: Stores, i: number): number => shade(s.wait_s[i], s.op
 export interface Marker extends Place {
   id: string;
   element: HTMLElement;
-  /** Which point of the element is at the place: its middle (default) or the middle of its lower edge. */
+  /** "center" (default) is exactly on the place. "bottom" is a label above it, which makes room for earlier labels. */
   anchor?: "center" | "bottom";
 }
 
@@ -63,6 +63,7 @@ export interface Click extends Place {
 
 /** Layers have names, so that parts of a view do not touch each other's; an empty list takes one away. */
 export interface WorldMap {
+  /** What draws it at the moment. */
   readonly kind: "gl" | "canvas";
   /** Stores, gathered in clusters where they are close. */
   setStores(stores: Stores): void;
@@ -73,6 +74,8 @@ export interface WorldMap {
   /** Circles that say how far things are; the list takes the place of the one before. */
   setRings(rings: Ring[]): void;
   setTheme(theme: Theme): void;
+  /** The units of the scale. The map takes its language from the page's `lang` by itself. */
+  setUnits(units: "km" | "mi"): void;
   /** What is in view. West may be below -180 or east above 180 where the Earth is shown more than once. */
   box(): Box;
   zoom(): number;
@@ -80,7 +83,7 @@ export interface WorldMap {
   show(places: Place[], options?: { maxZoom?: number; instant?: boolean }): void;
   /** Shows the whole world. */
   home(): void;
-  /** Both return what ends it. A click is also Enter on the map, for its middle. */
+  /** Both return what ends it. Enter on the map clicks its middle. A tap on a cluster zooms in and is no click. */
   onClick(tell: (click: Click) => void): () => void;
   /** Called when the map has come to rest, and once at the beginning. */
   onRest(tell: () => void): () => void;
@@ -92,26 +95,7 @@ export interface WorldMap {
 /** What everything of the world is in. */
 export const world: Box = { west: -128, south: -46, east: 156, north: 66 };
 
-function hasWebGL(): boolean {
-  try {
-    const canvas = document.createElement("canvas");
-    const gl = canvas.getContext("webgl2");
-    gl?.getExtension("WEBGL_lose_context")?.loseContext();
-    return gl !== null;
-  } catch {
-    return false;
-  }
-}
-
-/** Makes the best map that this browser can show in the element. */
+/** Loads the map's code and starts it in the element. Land and streets follow. */
 export async function createMap(host: HTMLElement): Promise<WorldMap> {
-  if (hasWebGL()) {
-    try {
-      return await (await import("./gl")).createGLMap(host);
-    } catch (e) {
-      console.warn("the map falls back to a plain one:", e);
-      host.replaceChildren();
-    }
-  }
-  return (await import("./canvas")).createCanvasMap(host);
+  return (await import("./map")).startMap(host);
 }
