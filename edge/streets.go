@@ -15,7 +15,7 @@ import (
 	"github.com/shortline/shortline"
 )
 
-// streetFonts is Noto Sans with its licence; see docs/decisions/0115-streets.md.
+// streetFonts is Noto Sans with its licence; see docs/design/dependencies.md.
 //
 //go:embed fonts
 var streetFonts embed.FS
