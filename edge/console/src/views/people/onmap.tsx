@@ -83,12 +83,13 @@ function useTaps({ map, at }: Props): void {
     });
   }, [map, at]);
   useEffect(() => {
-    if (!offer) return;
+    if (!offer) return map.setMarkers("offer", []); // as the first layer, it does not make room for the pins
+    const shownAt = performance.now();
     const button = element("button", "button primary offer");
     button.textContent = button.ariaLabel = say("search.here");
     button.onclick = (e) => {
       e.stopPropagation();
-      searchAt(offer);
+      if (e.timeStamp > shownAt) searchAt(offer); // not the tap that brought the button
     };
     map.setMarkers("offer", [{ id: "offer", ...offer, element: button, anchor: "bottom" }]);
     button.focus({ preventScroll: true });
