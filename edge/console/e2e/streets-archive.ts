@@ -47,7 +47,8 @@ export function islandArchive(schema: Schema, ballast = 0): Buffer {
   const data = gzipSync(fromGeojsonVt(tile as never, { version: 2, extent: 4096 }));
   const tiles = [12, 13, 14].flatMap((z) => {
     const n = 2 ** (z - 12);
-    return Array.from({ length: n * n }, (_, i) => ({ z, x: 2104 * n + (i % n), y: 1304 * n + Math.floor(i / n), data }));
+    return Array.from({ length: n * n }, (_, i) =>
+      ({ z, x: 2104 * n + (i % n), y: 1304 * n + Math.floor(i / n), data }));
   });
   return pack(tiles, bounds, {
     vector_layers: Object.keys(layers).map((id) => ({ id })),

@@ -91,6 +91,7 @@ for (const schema of ["protomaps", "openmaptiles"] satisfies Schema[]) {
     const wifi = await serve(storesAt("island", island), "--map", saved(islandArchive(schema)));
     const written = await lettering(page);
     await visit(page, wifi, island);
+    await speak(page, "fr"); // no name is French
     await finalSurface(page);
     await parts(page).toEqual(town);
     for (const letter of "Þðœ") await expect.poll(written).toContain(letter);
@@ -99,17 +100,16 @@ for (const schema of ["protomaps", "openmaptiles"] satisfies Schema[]) {
     await expect(page.locator(".map img")).toHaveCount(0);
     expect(wifi.log.some((line) => line.includes("noto-sans-latin.woff2"))).toBe(webgl());
 
-    await speak(page, "fr"); // no name is French
-    await page.emulateMedia({ colorScheme: "dark" });
-    await parts(page, "dark").toEqual(town);
     expect(await written()).not.toMatch(/[Гßミ]/);
     await speak(page, "de");
     await expect.poll(written).toContain("ß");
     await speak(page, "ja");
     await expect.poll(written).toContain("ミ");
     await expect(page.getByRole("button", { name: "拡大" })).toBeVisible();
-    await picture(page, "night");
+    await page.emulateMedia({ colorScheme: "dark" });
+    await parts(page, "dark").toEqual(town);
     if (schema === "protomaps") expect(await barriers(page)).toEqual([]);
+    await picture(page, "night");
   });
 }
 
@@ -130,9 +130,8 @@ test("shows the built-in map outside an extract, and while tiles fail", async ({
   await parts(page).toEqual(["land"]);
 });
 
-test("a tap on a cluster zooms into it, and countries have the reader's names", async ({ page, serve }) => {
+test("a tap on a cluster zooms into it", async ({ page, serve }) => {
   const wifi = await serve(storesAt("basel", { lat: 47.56, lng: 7.59 }, 0.01));
-  const written = await lettering(page);
   await page.goto(`${wifi.url}/`);
   await finalSurface(page);
   const address = page.url();
@@ -153,12 +152,17 @@ test("a tap on a cluster zooms into it, and countries have the reader's names", 
     await tapDot();
     await expect(page.locator(".store h1")).toHaveText("basel", { timeout: 5_000 });
   }).toPass();
+});
 
+test("countries have the reader's names", async ({ page, serve }) => {
+  const written = await lettering(page);
+  await page.goto(`${(await serve(storesAt("island", island))).url}/`);
+  await finalSurface(page);
+  await expect(page.locator(".legend-live")).toBeVisible();
   await speak(page, "ja");
-  await expect(async () => {
-    await page.getByRole("button", { name: "縮小" }).click();
-    expect(await written()).toMatch(/[ァ-ン]/);
-  }).toPass({ intervals: [300] });
+  await picture(page, "world");
+  await page.getByRole("button", { name: "拡大" }).dblclick();
+  await expect.poll(written).toMatch(/[ァ-ン]/);
 });
 
 test("labels of stores in one house do not overlap, in any order", async ({ page, serve }) => {
@@ -168,7 +172,8 @@ test("labels of stores in one house do not overlap, in any order", async ({ page
   const overlapping = () =>
     page.locator(".pin, .map-zoom, .map-foot, .legend").evaluateAll((all) => {
       const boxes = all.map((e) => e.getBoundingClientRect());
-      const meet = (a: DOMRect, b: DOMRect) => a.left < b.right && b.left < a.right && a.top < b.bottom && b.top < a.bottom;
+      const meet = (a: DOMRect, b: DOMRect) =>
+        a.left < b.right && b.left < a.right && a.top < b.bottom && b.top < a.bottom;
       return boxes.filter((a) => boxes.some((b) => a !== b && meet(a, b))).length;
     });
   for (const [order, first] of [["Nearest", "mall2"], ["Shortest", "mall0"]]) {
