@@ -25,7 +25,7 @@ func (d *discard) Write(b []byte) (int, error) { return len(b), nil }
 func (d *discard) WriteHeader(status int)      { d.status = status }
 
 // BenchmarkNearbyHandler asks for what is near in 100,000 stores around 200 cities, each with name, address, hours and every
-// second one with a queue; the details are in the cache.
+// second one with a queue; the details are in the cache. It fails if a request allocates more than its budget.
 func BenchmarkNearbyHandler(b *testing.B) {
 	n := newTestNode(b, func(s *nodeSetup) { s.edge.RateAddress = 1e8 }) // counted, and never too many
 	random := rand.New(rand.NewPCG(5, 6))
@@ -43,7 +43,16 @@ func BenchmarkNearbyHandler(b *testing.B) {
 	n.load(b, stores)
 	n.clock.advance(10 * time.Hour) // afternoon in New York
 	n.reportOld(b, stores, random)
-	for _, c := range []struct{ name, more string }{{"5_within_5km", ""}, {"20_within_5km", "&limit=20"}, {"5_within_5km_open_now_wifi", "&open_now=true&tag=wifi"}, {"5_within_5km_ids_and_queues", "&fields=id,distance_m,queue"}, {"5_within_5km_by_wait", "&sort=wait"}} {
+	for _, c := range []struct {
+		name, more string
+		allocs     float64
+	}{
+		{"5_within_5km", "", 9},
+		{"20_within_5km", "&limit=20", 9},
+		{"5_within_5km_open_now_wifi", "&open_now=true&tag=wifi", 10},
+		{"5_within_5km_ids_and_queues", "&fields=id,distance_m,queue", 9},
+		{"5_within_5km_by_wait", "&sort=wait", 16},
+	} {
 		b.Run(c.name, func(b *testing.B) {
 			requests := make([]*http.Request, 1000)
 			for i := range requests {
@@ -60,6 +69,10 @@ func BenchmarkNearbyHandler(b *testing.B) {
 			}
 			for i := range requests {
 				ask(i)
+			}
+			next := 0
+			if got := testing.AllocsPerRun(10*len(requests), func() { ask(next); next++ }); got > c.allocs {
+				b.Errorf("a request allocates %v times; its budget is %v", got, c.allocs)
 			}
 			b.ReportAllocs()
 			for i := 0; b.Loop(); i++ {
