@@ -548,3 +548,19 @@ func TestSyncsInFull(t *testing.T) {
 		}
 	}
 }
+
+// The default data folder is a relative path.
+func TestBackupOfARelativeFolder(t *testing.T) {
+	t.Chdir(t.TempDir())
+	s, err := Open(t.Context(), Config{Dir: "data"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := errors.Join(Backup("data", dbName), s.Close()); err != nil {
+		t.Fatal(err)
+	}
+	copied, _ := filepath.Abs(dbName)
+	if version, err := inspect(copied); version != len(migrations) {
+		t.Errorf("the backup has schema %d: %v", version, err)
+	}
+}

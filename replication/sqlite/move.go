@@ -19,7 +19,10 @@ import (
 // Backup copies the database of a data folder into a new file, as it is at one moment, also while a node uses it. Under the name shortline.db in an
 // empty folder it is a data folder.
 func Backup(dir, file string) (err error) {
-	path := filepath.Join(dir, dbName)
+	path, err := filepath.Abs(filepath.Join(dir, dbName)) // SQLite's URIs take no relative path
+	if err != nil {
+		return err
+	}
 	if _, err := os.Stat(path); err != nil {
 		return fmt.Errorf("the folder has no database to back up: %w; what is in PostgreSQL is backed up there", err)
 	}
