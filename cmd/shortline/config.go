@@ -162,6 +162,9 @@ func applySettings(flags *pflag.FlagSet, getenv func(string) string, file []sett
 			}
 			ok = true
 		}
+		if ok && f.Name == "map" {
+			s, ok = ownMap(f, s)
+		}
 		if ok {
 			if err := setFlag(f, s); err != nil {
 				faults = append(faults, err)
@@ -169,6 +172,20 @@ func applySettings(flags *pflag.FlagSet, getenv func(string) string, file []sett
 		}
 	})
 	return joinFaults(faults...)
+}
+
+// ownMap keeps the values of the setting "map" that are meant for the flag. One file serves all commands, and the name
+// has two meanings: field=column for import, and a file of streets for serve and planet.
+func ownMap(f *pflag.Flag, s setting) (setting, bool) {
+	_, wantsColumns := f.Value.(pflag.SliceValue)
+	s.values = slices.DeleteFunc(slices.Clone(s.values), func(v string) bool {
+		if strings.HasSuffix(v, ".pmtiles") {
+			return wantsColumns
+		}
+		return !wantsColumns && strings.Contains(v, "=")
+	})
+	s.list = len(s.values) > 1
+	return s, len(s.values) > 0
 }
 
 // envSetting reads a variable; for a flag that may be given several times it is a list with commas, quoted like CSV.

@@ -158,3 +158,25 @@ func FuzzParseSettings(f *testing.F) {
 		}
 	})
 }
+
+func TestMapSettingHasTwoMeanings(t *testing.T) {
+	for _, c := range []struct{ yaml, env, streets, columns string }{
+		{"map: name=Title", "", "", "name=Title"},
+		{"map: [name=Title, id=No]", "", "", "name=Title id=No"},
+		{"map: [name=Title, z=14.pmtiles]", "", "z=14.pmtiles", "name=Title"},
+		{"", "name=Title,id=No", "", "name=Title id=No"},
+		{"", "berlin.pmtiles", "berlin.pmtiles", ""},
+	} {
+		file, err := parseSettings("all.yaml", []byte(c.yaml), map[string]bool{"map": true})
+		if err != nil {
+			t.Fatal(err)
+		}
+		var serve, importing pflag.FlagSet
+		streets, columns := serve.String("map", "", ""), importing.StringArray("map", nil, "")
+		getenv := func(string) string { return c.env }
+		err = joinFaults(applySettings(&serve, getenv, file), applySettings(&importing, getenv, file))
+		if err != nil || *streets != c.streets || strings.Join(*columns, " ") != c.columns {
+			t.Errorf("%+v: streets %q, columns %q, %v", c, *streets, *columns, err)
+		}
+	}
+}
