@@ -93,7 +93,7 @@ func (s *Server) answer(c echo.Context, status int, token string, v any) error {
 	if token != "" {
 		h.Set(headerToken, token)
 	}
-	if h.Get("Cache-Control") == "" {
+	if h.Get("Cache-Control") == "" || s.cfg.RequireKeyForReads { // a cache would hand it out without the key
 		h["Cache-Control"] = noStoreHeader
 	}
 	h["Content-Type"] = jsonHeader

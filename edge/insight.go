@@ -24,6 +24,7 @@ const (
 	busiestHours         = 10
 	// insightAge is how long an answer about the past may be kept; shared caches keep those to requests without a key only.
 	insightAge = "max-age=60"
+	aboutAge   = "May be kept for a minute, unless reads need a key"
 	// scoreEvery is how often a node replays the past of one more store, drawn at random, to score the forecasts.
 	scoreEvery = 2 * time.Second
 )

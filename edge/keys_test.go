@@ -161,3 +161,14 @@ func TestReadsAreOpen(t *testing.T) {
 		n.get(t, read).want(t, 200)
 	}
 }
+
+func TestPrivateAnswersAreNotCached(t *testing.T) {
+	n := newTestNode(t, func(s *nodeSetup) { s.edge.RequireKeyForReads = true })
+	n.load(t, []shortline.Store{{ID: "a", Name: "A"}})
+	for _, path := range []string{"/v1/stores/a", "/v1/stores/a/stats", "/v1/stores/a/forecast", "/v1/accuracy"} {
+		rep := n.write(t, "GET", path, "")
+		if got := rep.header.Get("Cache-Control"); rep.status != 200 || got != "no-store" {
+			t.Errorf("%s: %d with Cache-Control %q", path, rep.status, got)
+		}
+	}
+}

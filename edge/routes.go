@@ -63,19 +63,19 @@ func (s *Server) publicRoutes() []route {
 		{http.MethodGet, "/v1/stores/:id/stats", s.getStats, operation{
 			id: "getStats", tag: "Insight", summary: "What a store's queue usually is", params: []*huma.Param{consistencyParam()},
 			description: "A profile of the 168 hours of the week on the store's own clock, made of its reports of the last twelve weeks. Waits are of somebody who joins then: the mean, and the time that nine of ten waits are shorter than.",
-			answer:      StatsAnswer{}, token: true, headers: map[string]string{"Cache-Control": "May be kept for a minute"},
+			answer:      StatsAnswer{}, token: true, headers: map[string]string{"Cache-Control": aboutAge},
 			problems: []problemKind{kindMalformed, kindInvalid, kindUnauthorized, kindForbidden, kindNotFound, kindTokenLost, kindNotReady, kindBehind, kindStoreUnavailable}}},
 		{http.MethodGet, "/v1/stores/:id/forecast", s.getForecast, operation{
 			id: "getForecast", tag: "Insight", summary: "What a store's queue will be", params: []*huma.Param{
 				{Name: "hours", In: "query", Description: "How many hours", Schema: &huma.Schema{Type: huma.TypeInteger, Minimum: ptr(1.0), Maximum: ptr(float64(insight.MaxHorizon)), Default: defaultForecastHours}},
 				consistencyParam()},
 			description: "What searches with at= tell of the middle of each hour: the usual queue, moved by how today differs from it, which wears off. The band is as wide as past forecasts were wrong. From the first report on; `seen_weeks` and `observed_hours` say how much is known.",
-			answer:      ForecastAnswer{}, token: true, headers: map[string]string{"Cache-Control": "May be kept for a minute"},
+			answer:      ForecastAnswer{}, token: true, headers: map[string]string{"Cache-Control": aboutAge},
 			problems: []problemKind{kindMalformed, kindInvalid, kindUnauthorized, kindForbidden, kindNotFound, kindTokenLost, kindNotReady, kindBehind, kindStoreUnavailable}}},
 		{http.MethodGet, "/v1/accuracy", bare(s.getAccuracy), operation{
 			id: "getAccuracy", tag: "Insight", summary: "How good the forecasts have been",
 			description: "The node keeps replaying the past of stores drawn at random: what was forecast with what was known before, against what came, beside two forecasts that need no model.",
-			answer:      AccuracyAnswer{}, headers: map[string]string{"Cache-Control": "May be kept for a minute"}, problems: []problemKind{kindMalformed, kindUnauthorized, kindForbidden}}},
+			answer:      AccuracyAnswer{}, headers: map[string]string{"Cache-Control": aboutAge}, problems: []problemKind{kindMalformed, kindUnauthorized, kindForbidden}}},
 		{http.MethodGet, "/v1/live", s.liveSocket, operation{
 			id: "live", tag: "Live", summary: "Follow queues over a WebSocket", status: 101, description: aboutLive, params: liveSocketParams(),
 			headers:  map[string]string{"Upgrade": "`websocket`", "Connection": "`Upgrade`", "Sec-WebSocket-Accept": "As RFC 6455 has it", "Sec-WebSocket-Protocol": "`shortline`, where it was offered"},

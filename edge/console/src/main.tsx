@@ -2,12 +2,10 @@ import { render } from "preact";
 import "./styles/base.css";
 import "./styles/shell.css";
 import "./styles/parts.css";
-import { neverCacheWithKey } from "./api/private";
 import { App } from "./app";
 import { applyTheme } from "./ui/theme";
 import { resume } from "./views/people/saved";
 
-neverCacheWithKey();
 applyTheme();
 resume();
 const root = document.getElementById("app")!;
