@@ -36,6 +36,7 @@ func newFile(contentType, cache string, body []byte) *file {
 // serve answers with the file, or with 304 where the client has it.
 func (f *file) serve(c echo.Context) error {
 	r, h := c.Request(), c.Response().Header()
+	sameForAllOrigins(h)
 	tag, packed := `"`+f.tag+`"`, false
 	if f.gzipped {
 		h.Add("Vary", "Accept-Encoding")

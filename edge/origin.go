@@ -2,6 +2,7 @@ package edge
 
 import (
 	"net/http"
+	"slices"
 
 	"github.com/labstack/echo/v4"
 	"github.com/labstack/echo/v4/middleware"
@@ -42,5 +43,14 @@ func crossOrigin(next echo.HandlerFunc) echo.HandlerFunc {
 			h.Add("Vary", "Origin")
 		}
 		return next(c)
+	}
+}
+
+// sameForAllOrigins lets caches keep one copy of a file. A page asks for its scripts with an Origin, and its service
+// worker without. With Vary: Origin a first visit would download them twice.
+func sameForAllOrigins(h http.Header) {
+	if i := slices.Index(h["Vary"], "Origin"); i >= 0 {
+		h["Vary"] = slices.Concat(h["Vary"][:i], h["Vary"][i+1:])
+		h.Set("Access-Control-Allow-Origin", "*")
 	}
 }

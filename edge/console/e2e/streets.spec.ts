@@ -191,8 +191,7 @@ test("streets come first at 400 kbit/s, and MapLibre takes over in place", async
   await page.setViewportSize({ width: 390, height: 844 });
   const wifi = await serve(storesAt("island", island), "--map", saved(islandArchive("protomaps", 90_000))); // a city's
   let release = () => {};
-  const held = new Promise<void>((done) => (release = done));
-  await page.context().route(/assets\/countries/, (route) => held.then(() => route.continue()));
+  wifi.holds = { urls: /assets\/countries/, until: new Promise<void>((done) => (release = done)) };
   wifi.slow = true;
   await visit(page, wifi, island);
   const first = await page.waitForFunction(() => {
@@ -208,6 +207,7 @@ test("streets come first at 400 kbit/s, and MapLibre takes over in place", async
   expect(bytes).toBeLessThan(170_000);
   const asked = wifi.log.slice(0, wifi.log.findIndex((line) => line.includes(".pmtiles")));
   expect(asked.filter((line) => /maplibre|countries/.test(line))).toEqual([]);
+  expect(wifi.log.filter((line) => /assets\/common.*app-worker/.test(line)), "downloaded twice").toEqual([]);
   wifi.slow = false;
   await parts(page).toContain("green");
   await picture(page, "plain");

@@ -20,6 +20,8 @@ export class Wifi {
   readonly log: string[] = [];
   /** All answers share 400 kbit/s, and each comes 150 ms late. Unlike Chromium's throttle, this slows workers too. */
   slow = false;
+  /** Holds some answers back. Playwright's routes would turn the browser's cache off. */
+  holds?: { urls: RegExp; until: Promise<void> };
 
   private freeAt = 0;
   private up = true;
@@ -63,6 +65,7 @@ export class Wifi {
     const lost = this.losesAnswers && method === "POST";
     const onward = request(this.node, { path, method, headers, agent: false }, async (answer) => {
       if (lost) return void answer.resume().on("end", () => res.destroy());
+      if (this.holds?.urls.test(url)) await this.holds.until;
       if (edit) delete answer.headers["content-length"];
       res.writeHead(answer.statusCode!, answer.headers);
       if (edit) res.end(edit(Buffer.concat(await answer.toArray()).toString()));
