@@ -51,7 +51,7 @@ func Figures() []Figure {
 		{"connection_bytes", 12.6 * 1024, "B", "memory of a live connection: 7.9 KiB in the node, 4.7 KiB in the kernel", live, Measured},
 		{"write_cpu", 143e-6, "s", "CPU of a node for an update that comes alone by HTTP", perf + "Sizes (on a busy machine; 16 µs each where 500 come in a request)", Measured},
 		{"change_cpu", 6.5e-6, "s", "CPU of every node for a change from the feed", perf + "Reads while updating", Measured},
-		{"store_bytes", 219, "B", "resident memory of a node for a store", perf + "Three regions, Start of a node", Measured},
+		{"store_bytes", 219, "B", "resident memory of a node for a store", perf + "Other targets", Measured},
 		{"details_bytes", 350, "B", "memory of a node for a store's name and address", perf + "How to read this", Measured},
 		{"details_cache", 256 << 20, "B", "bound of these: --details-cache", "shortline serve --help", Constant},
 		{"node_base_bytes", 300 << 20, "B", "memory of a node's machine without stores and clients", estimate, Estimated},
