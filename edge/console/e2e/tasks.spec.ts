@@ -59,6 +59,10 @@ test("3 with location refused, give a postcode", async ({ page, context, visit }
 
 test("4 search for a street, a store and nonsense", async ({ page, visit }) => {
   await visit();
+  for (const city of ["Tokio", "Rom", "München"]) {
+    await search(page, city);
+    await expect(heading(page)).toHaveText(`Lines near ${city}`);
+  }
   await search(page, "wallstrasse");
   await expect(heading(page)).toHaveText("Lines near Wallstraße, Berlin");
   await search(page, "qqq%&");

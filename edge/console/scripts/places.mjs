@@ -12,7 +12,7 @@ function otherNames({ name, others, country, people }) {
   const large = people >= 1_000_000;
   const wanted = (other) =>
     /^[A-ZÀ-Þ][a-zß-ÿ][A-Za-zÀ-ÿ' -]{1,16}$/.test(other)
-      ? country !== "JP" && (renamed.test(country) || people >= (/CN|IN/.test(country) ? 10_000_000 : 1_000_000))
+      ? renamed.test(country) || people >= (/CN|IN/.test(country) ? 10_000_000 : 1_000_000)
       : country === "JP" ? /^[\p{sc=Han}\p{sc=Hiragana}]+$/u.test(other) : large && /^[ァ-ー]+$/.test(other);
   const distinct = new Map(others.filter(wanted).map((other) => [plain(other), other]));
   distinct.delete(plain(name));

@@ -40,8 +40,12 @@ export function findCities(cities: City[], text: string, locale: string) {
     const whole = folded.findIndex((name) => typed.startsWith(name) && fits(name));
     if (whole < 0 && !folded.some(fits)) return [];
     const rank = whole >= 0 ? 0 : fits(folded[0]) ? 1 : 2;
-    const name = whole < 0 || fits(folded[0]) ? names[0] : names[whole]; // "München", but not "Pari"
+    const name = whole < 0 || fits(folded[0]) ? names[0] : asTyped(names[whole], text); // "München", but not "Pari"
     return { lat, lng, name, detail: within.join(", "), exact: whole >= 0, rank };
   });
   return found.sort((a, b) => a.rank - b.rank);
 }
+
+/** The list has one spelling for several languages: "Róm" also stands for "Rom". Accents stay if they were typed. */
+const asTyped = (name: string, text: string): string =>
+  text.toLowerCase().startsWith(name.toLowerCase()) ? name : name.normalize("NFD").replace(/[\u0300-\u036f]/g, "");
