@@ -59,7 +59,7 @@ test("3 with location refused, give a postcode", async ({ page, context, visit }
 
 test("4 search for a street, a store and nonsense", async ({ page, visit }) => {
   await visit();
-  for (const city of ["Tokio", "Rom", "München"]) {
+  for (const city of ["Tokio", "Moscou", "München"]) {
     await search(page, city);
     await expect(heading(page)).toHaveText(`Lines near ${city}`);
   }

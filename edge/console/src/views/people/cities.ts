@@ -46,6 +46,6 @@ export function findCities(cities: City[], text: string, locale: string) {
   return found.sort((a, b) => a.rank - b.rank);
 }
 
-/** The list has one spelling for several languages: "Róm" also stands for "Rom". Accents stay if they were typed. */
+/** The list has one spelling for several languages: "Tokió" also stands for "Tokio". Only typed accents stay. */
 const asTyped = (name: string, text: string): string =>
   text.toLowerCase().startsWith(name.toLowerCase()) ? name : name.normalize("NFD").replace(/[\u0300-\u036f]/g, "");
