@@ -38,6 +38,7 @@ func TestGoneOrSlow(t *testing.T) {
 					if err != nil {
 						return
 					}
+					context.AfterFunc(t.Context(), func() { _ = c.Close() }) // or the collector would close it early
 					test.serve(c)
 				}
 			}()
