@@ -5,8 +5,8 @@ import type { Api } from "./service";
 import { Wifi } from "./wifi";
 
 export const name = "=1+1 <script>alert(1)</script>";
-/** The shop's day does not end during a test: its zone is UTC, or 12 hours ahead. */
-const timezone = Math.abs(new Date().getUTCHours() - 12) < 6 ? "UTC" : "Pacific/Tarawa";
+/** The shop's day does not end during a test: its clock is UTC, or 12 hours ahead. "UTC" would mean Berlin. */
+const timezone = Math.abs(new Date().getUTCHours() - 12) < 6 ? "Atlantic/Reykjavik" : "Pacific/Tarawa";
 export const bakery = { id: "a", name, lat: 52.52, lng: 13.4, hours: "24/7", timezone, service_s: 60 };
 
 /** A test with a node that has the shop "a", and a network in front of it. */
