@@ -7,7 +7,7 @@ import { Wifi } from "./wifi";
 
 /** A zone in which it is between 10:00 and 16:00 now. */
 const quarter = Math.floor(((new Date().getUTCHours() + 2) % 24) / 6);
-const timezone = ["Pacific/Tarawa", "Asia/Dhaka", "UTC", "America/Guatemala"][quarter];
+const timezone = ["Pacific/Tarawa", "Asia/Dhaka", "Atlantic/Reykjavik", "America/Guatemala"][quarter];
 
 function store(id: string, name: string, lat: number, lng: number, at: string, hours = "Mo-Su 07:00-21:30"): Store {
   const [street, postcode, city] = at.split(", ");
