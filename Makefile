@@ -84,8 +84,9 @@ generators: ## lint /openapi.json, and run the clients that four generators make
 	@$(GO) build -o bin/shortline-tested ./cmd/shortline
 	@edge/generators/check
 
-check: lint ## all that a change must pass: make lint, then make test with the race detector
+check: lint ## all that a change must pass: make lint, make test with the race detector, make generators
 	@$(MAKE) --no-print-directory test RACE=-race
+	@$(MAKE) --no-print-directory generators
 
 lint: ## all of make check but the tests: format, vet, staticcheck, go.mod, console, Terraform, Helm chart, alerts, known vulnerabilities
 	@scripts/setup go cc promtool
