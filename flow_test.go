@@ -16,7 +16,9 @@ type report struct {
 
 // lineOf plays a line day by day, twelve hours each: who comes waits for one of the counters, which need work() × pace × counters
 // seconds for a person. load is how many come for each that could be served, by the hour of the day. It returns every event.
-func lineOf(r *rand.Rand, days int, pace float64, counters int, work func() float64, load func(hour float64) float64) (events []report) {
+func lineOf(
+	r *rand.Rand, days int, pace float64, counters int, work func() float64, load func(hour float64) float64,
+) (events []report) {
 	const most = 2.0 // of load
 	for day := range days {
 		start := float64(day) * 86400
@@ -102,7 +104,8 @@ func TestFlow(t *testing.T) {
 	}{
 		{"each event as a delta", func(e []report) Flow { return learn(e, true) }, 0.7, 1.15, 1.45},
 		{"each event as a length", func(e []report) Flow { return learn(e, false) }, 0.65, 1.15, 1.45},
-		{"changes, looked for every 20 s", func(e []report) Flow { return learn(everySoOften(e, 20, true), false) }, 0.65, 1.45, 1.45},
+		{"changes, looked for every 20 s", func(e []report) Flow { return learn(everySoOften(e, 20, true), false) },
+			0.65, 1.45, 1.45},
 		{"10 s", func(e []report) Flow { return learn(everySoOften(e, 10, false), false) }, 0.7, 1.3, 1.4},
 		{"30 s", func(e []report) Flow { return learn(everySoOften(e, 30, false), false) }, 0.75, 1.4, 1.5},
 		{"60 s", func(e []report) Flow { return learn(everySoOften(e, 60, false), false) }, 0.75, 1.45, 1.8},
@@ -137,7 +140,8 @@ func TestFlow(t *testing.T) {
 				}
 				row = append(row, got)
 				if got < how.least || got > most {
-					t.Errorf("%s, %.0f s a person, reported by %s: %.2f of that is learned, want %.2f to %.2f", line.name, pace, how.name, got, how.least, most)
+					t.Errorf("%s, %.0f s a person, reported by %s: %.2f of that is learned, want %.2f to %.2f",
+						line.name, pace, how.name, got, how.least, most)
 				}
 			}
 			t.Logf("%-34s %3.0f s: %.2f", line.name, pace, row)
@@ -160,7 +164,8 @@ func TestFlowLearnsInADay(t *testing.T) {
 			}
 		}
 		if far > 10 {
-			t.Errorf("reported every %.0f s: in %d days of 100 what is learned is off by more than a quarter", every, far)
+			t.Errorf("reported every %.0f s: in %d days of 100 what is learned is off by more than a quarter",
+				every, far)
 		}
 	}
 }
@@ -201,7 +206,8 @@ func TestFlowSeen(t *testing.T) {
 		{"no event for long", 5, 4, true, time.Hour, Flow{100, 4_480_000}},
 		{"a clock that went back", 5, 4, false, -time.Second, known},
 	} {
-		u, before, after := QueueUpdate{Length: &c.after}, Queue{Length: c.before, UpdatedAt: at}, Queue{Length: c.after, UpdatedAt: at.Add(c.gap)}
+		u, before, after := QueueUpdate{Length: &c.after}, Queue{Length: c.before, UpdatedAt: at},
+			Queue{Length: c.after, UpdatedAt: at.Add(c.gap)}
 		if c.delta {
 			d := c.after - c.before
 			u = QueueUpdate{Delta: &d}

@@ -176,7 +176,8 @@ func (p *hoursParser) rule(r *hoursRule) (names bool, err error) {
 			p.loose = p.loose || p.i == start && !p.endsAfter(1) && p.peek(1).kind != ':'
 			p.skip(1)
 			has.comment = has.comment || p.tok().kind != ':'
-		case t.kind == ':' && p.i > start && (!has.times && !has.state || p.endsAfter(1) || p.peek(1).kind == tokenState):
+		case t.kind == ':' && p.i > start &&
+			(!has.times && !has.state || p.endsAfter(1) || p.peek(1).kind == tokenState):
 			if p.skip(1); p.atEnd() {
 				return false, p.expected("days or times after the colon")
 			}

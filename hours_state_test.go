@@ -74,7 +74,8 @@ func TestStateAt(t *testing.T) {
 		{"Mo-Sa 09:00-18:00; SH off", "2026-12-24 18:00", known, Closed},
 		{"Mo-Sa 09:00-18:00; SH Mo-Fr 09:00-18:00", "2026-12-24 12:00", nil, Open},
 		{"PH,SH off", "2026-12-24 12:00", nil, Closed},
-		{"PH -3 days,PH -2 days,PH -1 day,PH,PH +1 day,PH +2 days,PH +3 days off", "2026-12-30 12:00", nil, OpenUnknown},
+		{"PH -3 days,PH -2 days,PH -1 day,PH,PH +1 day,PH +2 days,PH +3 days off", "2026-12-30 12:00",
+			nil, OpenUnknown},
 		// open ends, beginnings without an end
 		{"17:00+", "2026-12-24 23:59", nil, Open},
 		{"17:00+", "2026-12-24 02:59", nil, OpenUnknown},
@@ -323,9 +324,11 @@ func TestNextChangeAgainstWalk(t *testing.T) {
 
 func TestExact(t *testing.T) {
 	for text, want := range map[string]bool{
-		"Mo-Fr 09:00-18:00; PH off": true, "mon–fri: 9:00 - 18:00;": true, `Mo 10:00+ "x"; off`: true, "SH Mo-Fr 10:00-12:00": true,
+		"Mo-Fr 09:00-18:00; PH off": true, "mon–fri: 9:00 - 18:00;": true, `Mo 10:00+ "x"; off`: true,
+		"SH Mo-Fr 10:00-12:00":           true,
 		"Apr-Oct sunrise-sunset || open": true, `"x": Mo 10:00-12:00, Tu 10:00-11:00`: true,
-		"Mo-Fr 9-18": false, "Mo-Fr 9.00-18.00": false, "0900-1700": false, "Su 10:00": false, "Su PH 10:00-12:00": false,
+		"Mo-Fr 9-18": false, "Mo-Fr 9.00-18.00": false, "0900-1700": false, "Su 10:00": false,
+		"Su PH 10:00-12:00":             false,
 		"Mo 10:00-12:00 Tu 10:00-11:00": false, "Mo 10:00-12:00 14:00-16:00": false, "Mo 10:00-12:00;; Tu off": false,
 		"Mo. 10:00-12:00": false, "Mo 10:00~12:00": false, "closed Mo": false, "Mo & Tu 10:00-12:00": false,
 	} {

@@ -277,7 +277,8 @@ func TestParseHoursFaults(t *testing.T) {
 		{"Mo-Fr: ", "ends too early: expected days or times after the colon"},
 		{`"summer":`, "ends too early: expected days or times after the colon"},
 		{": Mo", `cannot read ": Mo": expected ";" between rules`},
-		{`Mo-Fr 08:00-12:00 "by appointment`, "cannot read \"\\\"by appointment\": expected a closing \" after the comment"},
+		{`Mo-Fr 08:00-12:00 "by appointment`,
+			"cannot read \"\\\"by appointment\": expected a closing \" after the comment"},
 		{"Mo off off", `cannot read "off": expected ";" between rules`},
 		{"24/7 08:00-12:00", `cannot read "08:00-12:00": expected ";" between rules`},
 		{"24/8", `cannot read "24/8": expected a time with minutes`},
@@ -305,7 +306,8 @@ func TestParseHoursFaults(t *testing.T) {
 		{"week 1-53/0 Mo", `cannot read "0 Mo": expected a step of 1 or more`},
 		{"Mo-Fr 08:00-12:00 (lunch)", `cannot read "(lunch)": expected a comment in quotes`},
 		{"Ｍｏ 08:00-12:00", `cannot read "Ｍｏ 08:00-12:00": ` + day},
-		{"2000-2200", `cannot read "2000-2200": expected a colon, as in 20:00-22:00, or days and times after the years`},
+		{"2000-2200",
+			`cannot read "2000-2200": expected a colon, as in 20:00-22:00, or days and times after the years`},
 		{"Mo-Fr 9-5", `cannot read "9-5": expected hours of a whole day, as in 9-17`},
 		{"Mo-Fr 9am-5pm", `cannot read "9am-5pm": expected a time with minutes`},
 		{"Mo-Fr 08:00 18:00", `cannot read "18:00": expected "-" and a closing time after 08:00`},
@@ -513,7 +515,9 @@ func TestHoursAreShared(t *testing.T) {
 
 func TestOpenAtDoesNotAllocate(t *testing.T) {
 	now := at(t, "2024-03-10 03:00")
-	for _, text := range []string{"Mo-Fr 06:00-21:00; Sa-Su 07:00-20:00", "Mo-Fr 06:00-21:00; Dec 25 off; week 1-53/2 Sa[1] 08:00-02:00"} {
+	for _, text := range []string{
+		"Mo-Fr 06:00-21:00; Sa-Su 07:00-20:00", "Mo-Fr 06:00-21:00; Dec 25 off; week 1-53/2 Sa[1] 08:00-02:00",
+	} {
 		h, err := ParseHours(text)
 		if err != nil {
 			t.Fatal(err)
@@ -526,8 +530,10 @@ func TestOpenAtDoesNotAllocate(t *testing.T) {
 
 func FuzzParseHours(f *testing.F) {
 	for _, s := range []string{
-		"24/7", "Mo-Fr 06:00-21:00; Sa-Su 07:00-20:00", "Fr-Mo 18:00-26:00,10:00+; PH off", `Mo[1,-1],Th[2-3] open "x" || off`,
-		"2024 Dec 24-Jan 2,2026 Feb-Mar off", "week 1-53/2 Mo: 8:00 – 18:00", `"s": Jan 1,Dec 25,26 closed`, "2020-2030/2,2040+ Mar 15+",
+		"24/7", "Mo-Fr 06:00-21:00; Sa-Su 07:00-20:00", "Fr-Mo 18:00-26:00,10:00+; PH off",
+		`Mo[1,-1],Th[2-3] open "x" || off`,
+		"2024 Dec 24-Jan 2,2026 Feb-Mar off", "week 1-53/2 Mo: 8:00 – 18:00", `"s": Jan 1,Dec 25,26 closed`,
+		"2020-2030/2,2040+ Mar 15+",
 		"Mo-Fr 08:00-12:00, We 14:00-18:00 unknown", "sunrise-sunset", "Mo-Fr 8-18", "Feb 29", `"`,
 		"easter -2 days-Oct Su[1] 17:00+; PH -1 day off || \"x\"", "(sunset-01:00)-26:00,10:00-16:00/90",
 	} {
@@ -553,7 +559,8 @@ func FuzzParseHours(f *testing.F) {
 		}
 		state := h.StateAt(now, nil)
 		next, to, ok := h.NextChange(now, nil, 72*time.Hour)
-		if sane := unix > -1e11 && unix < 1e11; ok && sane && (!next.After(now) || to == state || h.StateAt(next, nil) != to) {
+		if sane := unix > -1e11 && unix < 1e11; ok && sane &&
+			(!next.After(now) || to == state || h.StateAt(next, nil) != to) {
 			t.Fatalf("%q at %s: state %d, then %d at %s", text, now, state, to, next)
 		}
 	})
@@ -562,8 +569,9 @@ func FuzzParseHours(f *testing.F) {
 func BenchmarkOpenAt(b *testing.B) {
 	now := at(b, "2024-06-12 15:04")
 	for name, text := range map[string]string{
-		"week":  "Mo-Fr 06:00-21:00; Sa-Su 07:00-20:00",
-		"busy":  "Mo-Th 08:00-12:00,13:00-18:00; Fr 08:00-12:00,13:00-02:00; Sa 10:00-03:00; Su 10:00-11:00,12:00-13:00",
+		"week": "Mo-Fr 06:00-21:00; Sa-Su 07:00-20:00",
+		"busy": "Mo-Th 08:00-12:00,13:00-18:00; Fr 08:00-12:00,13:00-02:00; Sa 10:00-03:00; " +
+			"Su 10:00-11:00,12:00-13:00",
 		"dated": "Mo-Fr 06:00-21:00; Sa-Su 07:00-20:00; Dec 24 08:00-12:00; Dec 25-26 off; Jan 1 off",
 		"weeks": "week 1-53/2 Mo-Fr 06:00-21:00; Sa[1] 07:00-20:00",
 	} {

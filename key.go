@@ -94,7 +94,8 @@ func NewTillKey(seed []byte, name string, store StoreID, now time.Time) (Key, st
 const keyBytes = 30
 
 func newKey(random [keyBytes]byte, name string, scopes []Scope, stores []StoreID, now time.Time) (Key, string, error) {
-	k := Key{Name: strings.TrimSpace(name), Scopes: slices.Clone(scopes), Stores: slices.Clone(stores), CreatedAt: now.UTC().Truncate(time.Second)}
+	k := Key{Name: strings.TrimSpace(name), Scopes: slices.Clone(scopes), Stores: slices.Clone(stores),
+		CreatedAt: now.UTC().Truncate(time.Second)}
 	slices.Sort(k.Scopes)
 	k.Scopes = slices.Compact(k.Scopes)
 	slices.Sort(k.Stores)

@@ -15,11 +15,13 @@ var keyTime = time.Date(2026, 11, 23, 10, 0, 0, 123, time.FixedZone("CET", 3600)
 func TestNewKeyParseKey(t *testing.T) {
 	seen := map[KeyID]bool{}
 	for range 100 {
-		k, secret, err := NewKey(" till 3 ", []Scope{ScopeRead, ScopeQueueWrite, ScopeRead}, []StoreID{"b", "a", "b"}, keyTime)
+		k, secret, err := NewKey(" till 3 ", []Scope{ScopeRead, ScopeQueueWrite, ScopeRead},
+			[]StoreID{"b", "a", "b"}, keyTime)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if k.Name != "till 3" || !slices.Equal(k.Scopes, []Scope{ScopeQueueWrite, ScopeRead}) || !slices.Equal(k.Stores, []StoreID{"a", "b"}) {
+		if k.Name != "till 3" || !slices.Equal(k.Scopes, []Scope{ScopeQueueWrite, ScopeRead}) ||
+			!slices.Equal(k.Stores, []StoreID{"a", "b"}) {
 			t.Fatalf("%+v is not normalised", k)
 		}
 		if want := time.Date(2026, 11, 23, 9, 0, 0, 0, time.UTC); k.CreatedAt != want {
@@ -34,7 +36,8 @@ func TestNewKeyParseKey(t *testing.T) {
 		}
 		seen[id] = true
 		data, err := json.Marshal(k)
-		if err != nil || strings.Contains(string(data), secret[20:]) || strings.Contains(strings.ToLower(string(data)), "hash") {
+		if err != nil || strings.Contains(string(data), secret[20:]) ||
+			strings.Contains(strings.ToLower(string(data)), "hash") {
 			t.Fatalf("JSON form %s tells of the secret: %v", data, err)
 		}
 		if strings.Contains(fmt.Sprintf("%v %+v", k, k), secret[20:]) {
@@ -64,10 +67,14 @@ func TestParseKeyRefuses(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, text := range []string{
-		"", "sl_", "sl__", id + "_" + secret, "SL_" + id + "_" + secret, "sl-" + id + "-" + secret, " sl_" + id + "_" + secret, "sl_" + id + "_" + secret + " ",
-		"sl_" + id + secret, "sl_" + id, "sl_" + id[1:] + "_" + secret, "sl_" + id + "a_" + secret, "sl_" + id + "_" + secret[1:], "sl_" + id + "_" + secret + "b",
-		"sl_" + id[1:] + "\n_" + secret, "sl_" + id[1:] + "\x00_" + secret, "sl_" + id[1:] + "\xff_" + secret, "sl_" + id + "_" + secret[1:] + "\x00",
-		"sl_" + strings.ToUpper(id) + "_" + secret, "sl_" + id + "_" + secret[1:] + "_", "sl_" + id[2:] + "é_" + secret, "sl_" + id[1:] + "l_" + secret,
+		"", "sl_", "sl__", id + "_" + secret, "SL_" + id + "_" + secret, "sl-" + id + "-" + secret,
+		" sl_" + id + "_" + secret, "sl_" + id + "_" + secret + " ",
+		"sl_" + id + secret, "sl_" + id, "sl_" + id[1:] + "_" + secret, "sl_" + id + "a_" + secret,
+		"sl_" + id + "_" + secret[1:], "sl_" + id + "_" + secret + "b",
+		"sl_" + id[1:] + "\n_" + secret, "sl_" + id[1:] + "\x00_" + secret, "sl_" + id[1:] + "\xff_" + secret,
+		"sl_" + id + "_" + secret[1:] + "\x00",
+		"sl_" + strings.ToUpper(id) + "_" + secret, "sl_" + id + "_" + secret[1:] + "_", "sl_" + id[2:] + "é_" + secret,
+		"sl_" + id[1:] + "l_" + secret,
 	} {
 		got, hash, err := ParseKey(text)
 		if !errors.Is(err, ErrBadKey) || got != "" || hash != [32]byte{} {
@@ -138,12 +145,18 @@ func TestKeyValidate(t *testing.T) {
 		{"long name", Key{Name: strings.Repeat("n", MaxNameBytes+1), Scopes: Scopes()}, []string{"name"}, ""},
 		{"control character in name", Key{Name: "a\x1b[0m", Scopes: Scopes()}, []string{"name"}, ""},
 		{"no scope", Key{Name: "n"}, []string{"scopes"}, "at least one of queue:write, stores:write, read, admin"},
-		{"unknown scope", Key{Name: "n", Scopes: []Scope{ScopeRead, "write"}}, []string{"scopes[1]"}, `"write" is not a scope; there are queue:write`},
-		{"stores without queue:write", Key{Name: "n", Scopes: []Scope{ScopeRead}, Stores: []StoreID{"a"}}, []string{"stores"}, ""},
-		{"bad store", Key{Name: "n", Scopes: []Scope{ScopeQueueWrite}, Stores: []StoreID{"a", "/"}}, []string{"stores[1]"}, ""},
-		{"most stores", Key{Name: "n", Scopes: []Scope{ScopeQueueWrite}, Stores: slices.Repeat([]StoreID{"a"}, 1000)}, nil, ""},
-		{"many stores", Key{Name: "n", Scopes: []Scope{ScopeQueueWrite}, Stores: slices.Repeat([]StoreID{"a"}, 1001)}, []string{"stores"}, "names 1001 stores"},
-		{"all at once", Key{Scopes: []Scope{"x"}, Stores: []StoreID{""}}, []string{"name", "scopes[0]", "stores", "stores[0]"}, ""},
+		{"unknown scope", Key{Name: "n", Scopes: []Scope{ScopeRead, "write"}}, []string{"scopes[1]"},
+			`"write" is not a scope; there are queue:write`},
+		{"stores without queue:write", Key{Name: "n", Scopes: []Scope{ScopeRead}, Stores: []StoreID{"a"}},
+			[]string{"stores"}, ""},
+		{"bad store", Key{Name: "n", Scopes: []Scope{ScopeQueueWrite}, Stores: []StoreID{"a", "/"}},
+			[]string{"stores[1]"}, ""},
+		{"most stores", Key{Name: "n", Scopes: []Scope{ScopeQueueWrite}, Stores: slices.Repeat([]StoreID{"a"}, 1000)},
+			nil, ""},
+		{"many stores", Key{Name: "n", Scopes: []Scope{ScopeQueueWrite}, Stores: slices.Repeat([]StoreID{"a"}, 1001)},
+			[]string{"stores"}, "names 1001 stores"},
+		{"all at once", Key{Scopes: []Scope{"x"}, Stores: []StoreID{""}},
+			[]string{"name", "scopes[0]", "stores", "stores[0]"}, ""},
 	} {
 		t.Run(c.name, func(t *testing.T) { checkFaults(t, c.key.Validate(), c.fields, c.detail) })
 	}
@@ -167,7 +180,8 @@ func FuzzParseKey(f *testing.F) {
 			}
 			return
 		}
-		if len(text) != 52 || text[:20] != "sl_"+string(id)+"_" || strings.Trim(string(id), "abcdefghijkmnpqrstuvwxyz23456789") != "" {
+		if len(text) != 52 || text[:20] != "sl_"+string(id)+"_" ||
+			strings.Trim(string(id), "abcdefghijkmnpqrstuvwxyz23456789") != "" {
 			t.Fatalf("ParseKey(%q) accepts the id %q", text, id)
 		}
 		k := Key{ID: id, Hash: hash}
@@ -184,7 +198,8 @@ func TestKeyFollow(t *testing.T) {
 		old, next, out Key
 	}{
 		{"nothing of it", Key{}, Key{Name: "new"}, Key{Name: "new"}},
-		{"what is new counts", Key{}, Key{RevokedAt: at(1), ExpiresAt: at(2), LastUsedAt: at(3)}, Key{RevokedAt: at(1), ExpiresAt: at(2), LastUsedAt: at(3)}},
+		{"what is new counts", Key{}, Key{RevokedAt: at(1), ExpiresAt: at(2), LastUsedAt: at(3)},
+			Key{RevokedAt: at(1), ExpiresAt: at(2), LastUsedAt: at(3)}},
 		{"it stays revoked", Key{RevokedAt: at(1)}, Key{}, Key{RevokedAt: at(1)}},
 		{"since the first time", Key{RevokedAt: at(1)}, Key{RevokedAt: at(2)}, Key{RevokedAt: at(1)}},
 		{"it still ends", Key{ExpiresAt: at(2)}, Key{}, Key{ExpiresAt: at(2)}},
@@ -194,7 +209,8 @@ func TestKeyFollow(t *testing.T) {
 		{"nor an older one newer", Key{LastUsedAt: at(2)}, Key{LastUsedAt: at(1)}, Key{LastUsedAt: at(2)}},
 	} {
 		c.next.Follow(&c.old)
-		if got, want := fmt.Sprint(c.next.Name, c.next.RevokedAt, c.next.ExpiresAt, c.next.LastUsedAt), fmt.Sprint(c.out.Name, c.out.RevokedAt, c.out.ExpiresAt, c.out.LastUsedAt); got != want {
+		if got, want := fmt.Sprint(c.next.Name, c.next.RevokedAt, c.next.ExpiresAt, c.next.LastUsedAt),
+			fmt.Sprint(c.out.Name, c.out.RevokedAt, c.out.ExpiresAt, c.out.LastUsedAt); got != want {
 			t.Errorf("%s: %s, want %s", c.name, got, want)
 		}
 	}

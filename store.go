@@ -185,7 +185,9 @@ func CheckCoordinates(latField string, lat float64, lngField string, lng float64
 func (f *faults) coordinates(latField string, lat float64, lngField string, lng float64) {
 	latOK, lngOK := lat >= -90 && lat <= 90, lng >= -180 && lng <= 180
 	if !latOK && lat >= -180 && lat <= 180 && lng >= -90 && lng <= 90 {
-		f.add(latField, "%v is not between -90 and 90; latitude and longitude look swapped (did you mean %s=%v, %s=%v?)", lat, latField, lng, lngField, lat)
+		f.add(latField,
+			"%v is not between -90 and 90; latitude and longitude look swapped (did you mean %s=%v, %s=%v?)",
+			lat, latField, lng, lngField, lat)
 		return
 	}
 	if !latOK {
@@ -235,8 +237,10 @@ func (s *Store) Equal(o *Store) bool {
 	a, b := *s, *o
 	addressEqual := a.Address == b.Address || a.Address != nil && b.Address != nil && *a.Address == *b.Address
 	tagsEqual := slices.Equal(a.Tags, b.Tags)
-	return addressEqual && tagsEqual && a.ID == b.ID && a.Name == b.Name && a.Brand == b.Brand && a.Lat == b.Lat && a.Lng == b.Lng &&
-		a.Timezone == b.Timezone && a.TimezoneDerived == b.TimezoneDerived && a.Hours == b.Hours && a.Phone == b.Phone &&
+	return addressEqual && tagsEqual && a.ID == b.ID && a.Name == b.Name && a.Brand == b.Brand && a.Lat == b.Lat &&
+		a.Lng == b.Lng &&
+		a.Timezone == b.Timezone && a.TimezoneDerived == b.TimezoneDerived && a.Hours == b.Hours &&
+		a.Phone == b.Phone &&
 		a.ServiceS == b.ServiceS && a.ServiceLearned == b.ServiceLearned
 }
 

@@ -19,7 +19,8 @@ func rockefeller() Store {
 	return Store{
 		ID: "1001-100019", Name: "Rockefeller Center", Brand: "Starbucks", Lat: 40.7587, Lng: -73.9787,
 		Address:  &Address{Street: "…", City: "New York", State: "NY", Postcode: "10111", Country: "US"},
-		Timezone: "America/New_York", Hours: "Mo-Fr 06:00-21:00; Sa-Su 07:00-20:00", Tags: []string{"wifi"}, Phone: "…", ServiceS: 45,
+		Timezone: "America/New_York", Hours: "Mo-Fr 06:00-21:00; Sa-Su 07:00-20:00", Tags: []string{"wifi"},
+		Phone: "…", ServiceS: 45,
 	}
 }
 
@@ -104,7 +105,8 @@ func TestMinimalStore(t *testing.T) {
 func TestNormalize(t *testing.T) {
 	address := &Address{City: " New York\u00a0"}
 	s := Store{
-		ID: " a ", Name: " A B\n", Brand: "\tb", Timezone: " UTC ", Hours: " 24/7 ", Phone: " 1 ", Lat: math.Copysign(0, -1), Lng: math.Copysign(0, -1),
+		ID: " a ", Name: " A B\n", Brand: "\tb", Timezone: " UTC ", Hours: " 24/7 ", Phone: " 1 ",
+		Lat: math.Copysign(0, -1), Lng: math.Copysign(0, -1),
 		Address: address, Tags: []string{"wifi", " b", "wifi ", "a"}, ServiceS: math.Copysign(0, -1),
 	}
 	tags := s.Tags
@@ -172,20 +174,27 @@ func TestStoreValidate(t *testing.T) {
 		{"latitude", func(s *Store) { s.Lat, s.Lng = 90.001, 100 }, []string{"lat"}, "90.001 is not a latitude"},
 		{"longitude", func(s *Store) { s.Lng = -180.001 }, []string{"lng"}, "-180.001 is not a longitude"},
 		{"swapped", func(s *Store) { s.Lat, s.Lng = 139.69, 35.68 }, []string{"lat"},
-			"139.69 is not between -90 and 90; latitude and longitude look swapped (did you mean lat=35.68, lng=139.69?)"},
+			"139.69 is not between -90 and 90; latitude and longitude look swapped (did you mean " +
+				"lat=35.68, lng=139.69?)"},
 		{"latitude beside NaN", func(s *Store) { s.Lat, s.Lng = 139.69, math.NaN() }, []string{"lat", "lng"}, ""},
 		{"no time zone", func(s *Store) { s.Timezone = "" }, nil, ""},
-		{"unknown time zone", func(s *Store) { s.Timezone = "America/New York" }, []string{"timezone"}, `"America/New York" is not an IANA time zone`},
+		{"unknown time zone", func(s *Store) { s.Timezone = "America/New York" }, []string{"timezone"},
+			`"America/New York" is not an IANA time zone`},
 		{"long time zone", func(s *Store) { s.Timezone = "A" + long }, []string{"timezone"}, ""},
 		{"malformed hours", func(s *Store) { s.Hours = "9 to 5" }, []string{"hours"}, `cannot read "9 to 5"`},
-		{"control character in hours", func(s *Store) { s.Hours = "24/7 \"\x00\"" }, []string{"hours"}, "control characters"},
+		{"control character in hours", func(s *Store) { s.Hours = "24/7 \"\x00\"" }, []string{"hours"},
+			"control characters"},
 		{"invalid UTF-8 in hours", func(s *Store) { s.Hours = "24/7 \"\xff\"" }, []string{"hours"}, "UTF-8"},
-		{"long hours", func(s *Store) { s.Hours = strings.Repeat("Mo off;", 147) }, []string{"hours"}, "is 1029 bytes long, at most 1024"},
+		{"long hours", func(s *Store) { s.Hours = strings.Repeat("Mo off;", 147) }, []string{"hours"},
+			"is 1029 bytes long, at most 1024"},
 		{"most tags", func(s *Store) { s.Tags = slices.Repeat([]string{"a"}, MaxTags) }, nil, ""},
-		{"many tags", func(s *Store) { s.Tags = slices.Repeat([]string{"a"}, MaxTags+1) }, []string{"tags"}, "has 33 entries, at most 32"},
-		{"bad tags", func(s *Store) { s.Tags = []string{"a", "", long[:65], "\xff"} }, []string{"tags[1]", "tags[2]", "tags[3]"}, "is empty"},
+		{"many tags", func(s *Store) { s.Tags = slices.Repeat([]string{"a"}, MaxTags+1) }, []string{"tags"},
+			"has 33 entries, at most 32"},
+		{"bad tags", func(s *Store) { s.Tags = []string{"a", "", long[:65], "\xff"} },
+			[]string{"tags[1]", "tags[2]", "tags[3]"}, "is empty"},
 		{"a day to serve", func(s *Store) { s.ServiceS = MaxServiceS }, nil, ""},
-		{"more than a day to serve", func(s *Store) { s.ServiceS = MaxServiceS + 1 }, []string{"service_s"}, "between 0 and 86400"},
+		{"more than a day to serve", func(s *Store) { s.ServiceS = MaxServiceS + 1 }, []string{"service_s"},
+			"between 0 and 86400"},
 		{"negative time to serve", func(s *Store) { s.ServiceS = -1 }, []string{"service_s"}, ""},
 		{"NaN to serve", func(s *Store) { s.ServiceS = math.NaN() }, []string{"service_s"}, ""},
 		{"endless to serve", func(s *Store) { s.ServiceS = math.Inf(1) }, []string{"service_s"}, ""},
@@ -215,7 +224,8 @@ func TestParseStoreID(t *testing.T) {
 
 func TestCheckCoordinates(t *testing.T) {
 	checkFaults(t, CheckCoordinates("latitude", 40.7, "lon", -73.9), nil)
-	checkFaults(t, CheckCoordinates("latitude", -173.9, "lon", 40.7), []string{"latitude"}, "did you mean latitude=40.7, lon=-173.9?")
+	checkFaults(t, CheckCoordinates("latitude", -173.9, "lon", 40.7), []string{"latitude"},
+		"did you mean latitude=40.7, lon=-173.9?")
 	checkFaults(t, CheckCoordinates("latitude", 91, "lon", 181), []string{"latitude", "lon"})
 }
 
@@ -226,7 +236,8 @@ func TestLoadTimezone(t *testing.T) {
 		}
 	}
 	for _, name := range []string{
-		"", "Local", "localtime", "posixrules", "Factory", "posix/UTC", "right/UTC", "Europe", "Europe/Berlin/", "../UTC", "Europe/../UTC",
+		"", "Local", "localtime", "posixrules", "Factory", "posix/UTC", "right/UTC", "Europe", "Europe/Berlin/",
+		"../UTC", "Europe/../UTC",
 		"/etc/localtime", `\UTC`, "UTC\x00", "Mars/Olympus", strings.Repeat("a", 65),
 	} {
 		if loc, err := LoadTimezone(name); err == nil || !strings.Contains(err.Error(), "is not an IANA time zone") {
@@ -331,8 +342,10 @@ func TestDecodeStoreAccepts(t *testing.T) {
 // What decodes and validates survives encoding and decoding, and is not changed by normalising it again.
 func FuzzDecodeStore(f *testing.F) {
 	for _, s := range []string{
-		contractStore, `{"id":"a","name":"A","lat":0,"lng":0}`, `{"id":"a","name":" <&>\u2028\ud800 ","lat":-0.0,"lng":1e-320,"tags":["b ","a","b",null]}`,
-		`{"id":"a","name":"A","lat":1,"lng":1,"address":{"city":" "}}`, `{"id":"a","name":"A","lat":90,"lng":-180,"service_s":0.1}}`, `null`, `[]`,
+		contractStore, `{"id":"a","name":"A","lat":0,"lng":0}`,
+		`{"id":"a","name":" <&>\u2028\ud800 ","lat":-0.0,"lng":1e-320,"tags":["b ","a","b",null]}`,
+		`{"id":"a","name":"A","lat":1,"lng":1,"address":{"city":" "}}`,
+		`{"id":"a","name":"A","lat":90,"lng":-180,"service_s":0.1}}`, `null`, `[]`,
 	} {
 		f.Add([]byte(s))
 	}

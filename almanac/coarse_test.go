@@ -82,9 +82,12 @@ func TestMayLieIn(t *testing.T) {
 		country  string
 		want     bool
 	}{
-		{52.52, 13.40, "DE", true}, {52.52, 13.40, "", true}, {52.52, 13.40, "FR", false}, {13.40, 52.52, "DE", false}, {13.40, 52.52, "", false},
-		{42.35, -71.08, "US", true}, {-71.08, 42.35, "US", false}, {18.22, -66.43, "US", true}, {44.95, 34.10, "RU", true}, {44.95, 34.10, "UA", true},
-		{0, 0, "", false}, {91, 0, "", false}, {21.03, 105.85, "VN", true}, {-18.14, 178.44, "FJ", true}, {-41.29, 174.78, "NZ", true}, {90, 180, "", false},
+		{52.52, 13.40, "DE", true}, {52.52, 13.40, "", true}, {52.52, 13.40, "FR", false}, {13.40, 52.52, "DE", false},
+		{13.40, 52.52, "", false},
+		{42.35, -71.08, "US", true}, {-71.08, 42.35, "US", false}, {18.22, -66.43, "US", true},
+		{44.95, 34.10, "RU", true}, {44.95, 34.10, "UA", true},
+		{0, 0, "", false}, {91, 0, "", false}, {21.03, 105.85, "VN", true}, {-18.14, 178.44, "FJ", true},
+		{-41.29, 174.78, "NZ", true}, {90, 180, "", false},
 	} {
 		if got := MayLieIn(tc.lat, tc.lng, tc.country); got != tc.want {
 			t.Errorf("%v, %v in %q: %v", tc.lat, tc.lng, tc.country, got)

@@ -191,7 +191,8 @@ func TestLoadGenerators(t *testing.T) {
 			t.Fatal(err)
 		}
 		var out strings.Builder
-		err := generateLoad(context.Background(), []string{"-addr", l.Addr().String(), "-urls", urls, "-for", "50ms", "-connections", "2"}, &out)
+		err := generateLoad(context.Background(),
+			[]string{"-addr", l.Addr().String(), "-urls", urls, "-for", "50ms", "-connections", "2"}, &out)
 		if err == nil {
 			_, err = parseLoad([]byte(out.String()))
 		}
@@ -211,7 +212,8 @@ func TestRun(t *testing.T) {
 	if err := run(context.Background(), args, &out, io.Discard); err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{"**0 of 200**", "### Reads while updating", "`go run ./bench -checks=200 -parts=index,updates -quick -stores=3000 -turns=1`"} {
+	for _, want := range []string{"**0 of 200**", "### Reads while updating",
+		"`go run ./bench -checks=200 -parts=index,updates -quick -stores=3000 -turns=1`"} {
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("the report lacks %q:\n%s", want, &out)
 		}

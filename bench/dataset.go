@@ -109,11 +109,16 @@ func storeNumber(id shortline.StoreID) (int, bool) {
 func byID(a, b geo.Ref) bool { return uint32(a)*scramble < uint32(b)*scramble }
 
 var (
-	chainNames = [chains]string{"Kettlecrumb", "Corner Pantry", "Blue Heron Books", "Dailygreen", "Fig & Barley", "Nordlicht Apotheke", "Paper Lantern",
-		"Quickstitch", "Rosso Pizza", "Tidewater Market", "Umber Coffee", "Vale Hardware", "Westbound Fuel", "Yellow Door Bakery", "Zephyr Mobile",
-		"Acorn Toys", "Bright Optics", "Copper Kettle", "Driftwood Deli", "Evergreen Garden", "Fourth Street Gym", "Golden Wok", "Harbour Fish", "Iron Horse Cycles"}
-	streets = [...]string{"King Street", "Station Road", "Market Street", "Harbour Avenue", "Church Lane", "Victoria Road", "Mill Street", "Park Avenue",
-		"High Street", "Queen Street", "Bridge Street", "Garden Boulevard", "Railway Parade", "University Avenue", "Castle Road", "North Ring Road"}
+	chainNames = [chains]string{"Kettlecrumb", "Corner Pantry", "Blue Heron Books", "Dailygreen", "Fig & Barley",
+		"Nordlicht Apotheke", "Paper Lantern",
+		"Quickstitch", "Rosso Pizza", "Tidewater Market", "Umber Coffee", "Vale Hardware", "Westbound Fuel",
+		"Yellow Door Bakery", "Zephyr Mobile",
+		"Acorn Toys", "Bright Optics", "Copper Kettle", "Driftwood Deli", "Evergreen Garden", "Fourth Street Gym",
+		"Golden Wok", "Harbour Fish", "Iron Horse Cycles"}
+	streets = [...]string{"King Street", "Station Road", "Market Street", "Harbour Avenue", "Church Lane",
+		"Victoria Road", "Mill Street", "Park Avenue",
+		"High Street", "Queen Street", "Bridge Street", "Garden Boulevard", "Railway Parade", "University Avenue",
+		"Castle Road", "North Ring Road"}
 )
 
 // store is the store in full. It passes Normalize and Validate.
@@ -145,7 +150,8 @@ func (d *dataset) queue(i int, now time.Time) *shortline.Queue {
 		return nil
 	}
 	length := min(int(r.ExpFloat64()*4), 40)
-	return &shortline.Queue{Length: length, UpdatedAt: now.Add(-time.Duration(r.IntN(120_000)) * time.Millisecond).UTC().Truncate(time.Millisecond), Rev: 1}
+	return &shortline.Queue{Length: length,
+		UpdatedAt: now.Add(-time.Duration(r.IntN(120_000)) * time.Millisecond).UTC().Truncate(time.Millisecond), Rev: 1}
 }
 
 // fill loads all stores into a view as a feed does.

@@ -78,7 +78,9 @@ func (b *bench) measureEngines(ctx context.Context) error {
 }
 
 // rival starts an engine, measures it and stops it.
-func (b *bench) rival(ctx context.Context, name string, start func(context.Context, *bench) (engine, error), truth [][][]answer) error {
+func (b *bench) rival(
+	ctx context.Context, name string, start func(context.Context, *bench) (engine, error), truth [][][]answer,
+) error {
 	b.say("%s: starting and loading", name)
 	began := time.Now()
 	running, err := start(ctx, b)

@@ -32,7 +32,8 @@ type brute struct {
 }
 
 func newBrute(points []geo.Point) *brute {
-	b := &brute{points: points, x: make([]float64, len(points)), y: make([]float64, len(points)), z: make([]float64, len(points))}
+	b := &brute{points: points, x: make([]float64, len(points)), y: make([]float64, len(points)),
+		z: make([]float64, len(points))}
 	for i, p := range points {
 		b.x[i], b.y[i], b.z[i] = onSphere(p)
 	}
@@ -165,7 +166,8 @@ func (b *brute) fault(q question, got []geo.Hit, want []answer) string {
 			continue
 		}
 		if abs(actual-want[i].distance) > sameDistance || b.points[got[i].Ref] == b.points[want[i].ref] {
-			return fmt.Sprintf("store %d is %s at %v, not %s at %v", i, storeID(int(got[i].Ref)), actual, storeID(int(want[i].ref)), want[i].distance)
+			return fmt.Sprintf("store %d is %s at %v, not %s at %v",
+				i, storeID(int(got[i].Ref)), actual, storeID(int(want[i].ref)), want[i].distance)
 		}
 		for _, h := range got[:i] {
 			if h.Ref == got[i].Ref {

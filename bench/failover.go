@@ -67,7 +67,8 @@ func (b *bench) measureFailover(ctx context.Context) error {
 			s := &failoverSeries{kind: k.name, wan: wan}
 			b.failovers = append(b.failovers, s)
 			b.say("failover: %s, wan %v: starting three regions with two nodes each", k.name, wan)
-			if err := b.withPlanet(ctx, planet.Options{WAN: wan, Links: k.name == "isolate"}, func(p *planet.Planet) error { return b.series(ctx, p, s, k.runs) }); err != nil {
+			if err := b.withPlanet(ctx, planet.Options{WAN: wan, Links: k.name == "isolate"},
+				func(p *planet.Planet) error { return b.series(ctx, p, s, k.runs) }); err != nil {
 				s.cut = err.Error()
 				b.say("failover: %s: cut short: %v", k.name, err)
 			}
@@ -111,8 +112,10 @@ func (b *bench) series(ctx context.Context, p *planet.Planet, s *failoverSeries,
 		}
 		s.runs = append(s.runs, r)
 		l := r.load
-		b.say("failover: %s %d/%d: pause %s (controller %s), %d writes and %d reads, %d and %d failed, slowest write %s, %s%s", s.kind, i+1, runs, millis(l.Pause),
-			millis(time.Duration(r.entry.PauseMS*1e6)), l.Writes, l.Reads, l.FailedWrites, l.FailedReads, millis(l.Slowest), marks(r.entry.Steps), strings.Join(append([]string{""}, l.Faults...), "\n          "))
+		b.say("failover: %s %d/%d: pause %s (controller %s), %d writes and %d reads, %d and %d failed, "+
+			"slowest write %s, %s%s", s.kind, i+1, runs, millis(l.Pause),
+			millis(time.Duration(r.entry.PauseMS*1e6)), l.Writes, l.Reads, l.FailedWrites, l.FailedReads,
+			millis(l.Slowest), marks(r.entry.Steps), strings.Join(append([]string{""}, l.Faults...), "\n          "))
 	}
 	return t.settle(s)
 }
@@ -122,7 +125,8 @@ func (b *bench) series(ctx context.Context, p *planet.Planet, s *failoverSeries,
 func (b *bench) bearable(t *world, s *failoverSeries) (err error) {
 	s.writeRate, s.readRate = b.failoverWrites, b.failoverReads
 	for n := 0; ; n++ {
-		if t.load, err = startSteady(t.ctx, t.Planet, s.writeRate, s.readRate, fmt.Sprintf("%s-%d", s.kind, n)); err != nil {
+		if t.load, err = startSteady(t.ctx, t.Planet, s.writeRate, s.readRate,
+			fmt.Sprintf("%s-%d", s.kind, n)); err != nil {
 			return err
 		}
 		if _, err := t.rest(); err != nil {
@@ -143,10 +147,13 @@ func (b *bench) bearable(t *world, s *failoverSeries) (err error) {
 		}
 		// What is on its way between regions is not done yet.
 		due := 0.95 * (look*time.Second - 2*s.trip).Seconds()
-		if float64(l.Writes) >= due*float64(s.writeRate) && float64(l.Reads) >= due*float64(s.readRate) && l.Pause < 200*time.Millisecond+s.trip && l.ReadP99 < 100*time.Millisecond+2*s.trip || n == 4 {
+		if float64(l.Writes) >= due*float64(s.writeRate) && float64(l.Reads) >= due*float64(s.readRate) &&
+			l.Pause < 200*time.Millisecond+s.trip && l.ReadP99 < 100*time.Millisecond+2*s.trip || n == 4 {
 			return nil
 		}
-		b.say("failover: the machine does not bear %d writes and %d reads a second (%d and %d done in %d s, %s the longest between two writes): half of that is sent", s.writeRate, s.readRate, l.Writes, l.Reads, look, millis(l.Pause))
+		b.say("failover: the machine does not bear %d writes and %d reads a second (%d and %d done in %d s, "+
+			"%s the longest between two writes): half of that is sent", s.writeRate, s.readRate, l.Writes, l.Reads,
+			look, millis(l.Pause))
 		if _, err := t.load.ask(steadyCommand{Tell: true, Settle: true}); err != nil {
 			return err
 		}
@@ -173,7 +180,9 @@ func (t *world) settle(s *failoverSeries) error {
 	if err != nil {
 		return err
 	}
-	rows, err := t.Region(c.Primary).Postgres.Rows(t.ctx, "shortline", fmt.Sprintf("SELECT store, coalesce(length, 0) FROM shortline.queues WHERE store <> '%s'", storeID(fewStores-1)))
+	rows, err := t.Region(c.Primary).Postgres.Rows(t.ctx,
+		"shortline", fmt.Sprintf("SELECT store, coalesce(length, 0) FROM shortline.queues WHERE store <> '%s'",
+			storeID(fewStores-1)))
 	if err != nil {
 		return err
 	}
@@ -212,7 +221,8 @@ func (t *world) run(s *failoverSeries) (r failoverResult, err error) {
 // rest waits until all regions confirm writes or take them.
 func (t *world) rest() (c *regions.Cluster, err error) {
 	return t.await("all regions are at rest", func(c *regions.Cluster) bool {
-		return c.Operation == nil && c.Complete && c.Durability.Mode == regions.Quorum && len(c.Sync) == len(t.Regions())-1 && len(c.Blocked) == 0
+		return c.Operation == nil && c.Complete && c.Durability.Mode == regions.Quorum &&
+			len(c.Sync) == len(t.Regions())-1 && len(c.Blocked) == 0
 	})
 }
 
@@ -239,7 +249,8 @@ func (t *world) switchOver(c *regions.Cluster) (r failoverResult, err error) {
 	}
 	r.load, err = t.between(func() error {
 		var answer map[string]any
-		if _, err := t.client(c.Primary).AdminPost(t.ctx, "switchover", map[string]any{"to": to, "reason": "a measurement"}, &answer); err != nil {
+		if _, err := t.client(c.Primary).AdminPost(t.ctx,
+			"switchover", map[string]any{"to": to, "reason": "a measurement"}, &answer); err != nil {
 			return err
 		}
 		_, err := t.await("the primary has moved", func(n *regions.Cluster) bool {
@@ -290,7 +301,8 @@ func (t *world) failOver(c *regions.Cluster, s *failoverSeries) (r failoverResul
 	}
 	_, err = t.await(string(old)+" is a standby again", func(n *regions.Cluster) bool {
 		return slices.ContainsFunc(n.Regions, func(r regions.ClusterRegion) bool {
-			return r.Name == old && r.Held && r.Database != nil && r.Database.Streaming && r.Database.Upstream == n.Primary
+			return r.Name == old && r.Held && r.Database != nil && r.Database.Streaming &&
+				r.Database.Upstream == n.Primary
 		})
 	})
 	if err != nil {
@@ -354,7 +366,8 @@ func (t *world) watch(r *planet.Region) (stop func() (late int)) {
 		all.Go(func() {
 			for one := 1; ctx.Err() == nil; time.Sleep(20 * time.Millisecond) {
 				call, done := context.WithTimeout(ctx, time.Second)
-				_, err := c.SetQueue(call, shortline.QueueUpdate{ID: storeID(fewStores - 1), Delta: &one}, client.WriteOptions{})
+				_, err := c.SetQueue(call, shortline.QueueUpdate{ID: storeID(fewStores - 1), Delta: &one},
+					client.WriteOptions{})
 				if done(); err == nil && time.Now().After(over) {
 					late.Add(1)
 				}
@@ -389,14 +402,19 @@ func (t *world) killLeader(c *regions.Cluster) (r failoverResult, err error) {
 	defer func() { t.load.aim(t.nodes("")) }()
 	r.load, err = t.between(func() error {
 		leader.Kill()
-		_, err := t.await("another voter leads", func(n *regions.Cluster) bool { return n.Complete && n.Leader != c.Leader })
+		_, err := t.await("another voter leads", func(n *regions.Cluster) bool {
+			return n.Complete && n.Leader != c.Leader
+		})
 		return err
 	})
 	if err != nil {
 		return r, err
 	}
-	if n, err := t.await("the regions are at rest", func(n *regions.Cluster) bool { return n.Complete && n.Operation == nil }); err != nil || n.PrimaryEpoch != c.PrimaryEpoch {
-		return r, fmt.Errorf("the leader's death moved the primary from epoch %d to %d: %w", c.PrimaryEpoch, n.PrimaryEpoch, errors.Join(err))
+	if n, err := t.await("the regions are at rest", func(n *regions.Cluster) bool {
+		return n.Complete && n.Operation == nil
+	}); err != nil || n.PrimaryEpoch != c.PrimaryEpoch {
+		return r, fmt.Errorf("the leader's death moved the primary from epoch %d to %d: %w",
+			c.PrimaryEpoch, n.PrimaryEpoch, errors.Join(err))
 	}
 	return r, leader.Start(t.ctx)
 }
@@ -471,7 +489,8 @@ func (t *world) entry(after uint64, but regions.ID) (regions.Entry, error) {
 			return e, nil
 		}
 	}
-	return regions.Entry{}, errors.Join(err, fmt.Errorf("the history has no change of the primary after epoch %d", after))
+	return regions.Entry{},
+		errors.Join(err, fmt.Errorf("the history has no change of the primary after epoch %d", after))
 }
 
 func marks(steps []regions.Mark) string {
@@ -494,7 +513,8 @@ func startSteady(ctx context.Context, p *planet.Planet, writes, reads int, run s
 		nodes = append(nodes, n.API())
 	}
 	w, err := startWorker(ctx, append(os.Environ(), "SHORTLINE_KEY="+p.AdminKey()),
-		"failover-load", "-writes", fmt.Sprint(writes), "-reads", fmt.Sprint(reads), "-stores", strings.Join(ids, ","), "-run", run)
+		"failover-load", "-writes", fmt.Sprint(writes), "-reads", fmt.Sprint(reads), "-stores", strings.Join(ids, ","),
+		"-run", run)
 	if err != nil {
 		return nil, err
 	}

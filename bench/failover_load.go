@@ -86,10 +86,12 @@ func generateSteady(ctx context.Context, args []string, stdout io.Writer) error 
 	if err := f.Parse(args); err != nil {
 		return err
 	}
-	l := &steadyLoad{key: os.Getenv("SHORTLINE_KEY"), stores: strings.Split(*stores, ","), run: *run, acked: map[string]int{}, unsure: map[string]int{},
+	l := &steadyLoad{key: os.Getenv("SHORTLINE_KEY"), stores: strings.Split(*stores, ","), run: *run,
+		acked: map[string]int{}, unsure: map[string]int{},
 		tokens: make([]string, sessions), busy: make([]bool, sessions),
-		http: &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 512, IdleConnTimeout: time.Minute, DisableCompression: true,
-			DialContext: (&net.Dialer{Timeout: 2 * time.Second}).DialContext}}}
+		http: &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 512, IdleConnTimeout: time.Minute,
+			DisableCompression: true,
+			DialContext:        (&net.Dialer{Timeout: 2 * time.Second}).DialContext}}}
 	for range sessions {
 		l.seen = append(l.seen, map[string]int{})
 	}
@@ -205,7 +207,8 @@ func (l *steadyLoad) write(n uint64) {
 func (l *steadyLoad) post(id, key string) (err error, gone bool) {
 	ctx, cancel := context.WithTimeout(context.Background(), 15*time.Second)
 	defer cancel()
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, l.node()+"/v1/stores/"+id+"/queue", bytes.NewReader([]byte(`{"delta":1}`)))
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, l.node()+"/v1/stores/"+id+"/queue",
+		bytes.NewReader([]byte(`{"delta":1}`)))
 	if err != nil {
 		return err, false
 	}
@@ -261,7 +264,8 @@ func (l *steadyLoad) read(n uint64) {
 	for range 3 {
 		ctx, cancel := context.WithTimeout(context.Background(), 15*time.Second)
 		var req *http.Request
-		if req, err = http.NewRequestWithContext(ctx, http.MethodGet, l.node()+"/v1/stores/"+id+"/queue", nil); err == nil {
+		if req, err = http.NewRequestWithContext(ctx, http.MethodGet, l.node()+"/v1/stores/"+id+"/queue",
+			nil); err == nil {
 			if token != "" {
 				req.Header.Set("Shortline-Token", token)
 			}

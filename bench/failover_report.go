@@ -32,7 +32,9 @@ func (s *failoverSettings) bind(f *flag.FlagSet) {
 	f.IntVar(&s.failoverWrites, "failover-writes", 500, "failover: writes a second meanwhile")
 	f.IntVar(&s.failoverReads, "failover-reads", 2000, "failover: reads a second meanwhile")
 	f.StringVar(&s.failoverWAN, "failover-wan", "no", "failover: with the round trips between regions: no, yes or both")
-	f.StringVar(&s.failoverList, "failover-kinds", strings.Join(failoverKinds, ","), "failover: which `kinds`, with their own number of runs where it is another one (kill:20): a planned switchover, the primary region killed or cut off, the leader of the control plane killed")
+	f.StringVar(&s.failoverList, "failover-kinds", strings.Join(failoverKinds, ","), "failover: which `kinds`, "+
+		"with their own number of runs where it is another one (kill:20): a planned switchover, "+
+		"the primary region killed or cut off, the leader of the control plane killed")
 }
 
 func (s *failoverSettings) validate() error {
@@ -45,12 +47,15 @@ func (s *failoverSettings) validate() error {
 			k.runs, _ = strconv.Atoi(runs)
 		}
 		if !slices.Contains(failoverKinds, k.name) || k.runs < 1 {
-			faults = append(faults, fmt.Errorf("-failover-kinds: %q is none of %s, nor one of them with a number of runs, such as kill:20", text, strings.Join(failoverKinds, ", ")))
+			faults = append(faults,
+				fmt.Errorf("-failover-kinds: %q is none of %s, nor one of them with a number of runs, such as kill:20",
+					text, strings.Join(failoverKinds, ", ")))
 		}
 		s.failoverKinds = append(s.failoverKinds, k)
 	}
 	if s.failoverRuns < 1 || s.failoverWrites < 1 || s.failoverReads < 0 {
-		faults = append(faults, errors.New("-failover-runs and -failover-writes must be at least 1, -failover-reads at least 0"))
+		faults = append(faults,
+			errors.New("-failover-runs and -failover-writes must be at least 1, -failover-reads at least 0"))
 	}
 	if !slices.Contains([]string{"no", "yes", "both"}, s.failoverWAN) {
 		faults = append(faults, fmt.Errorf("-failover-wan: %q is not no, yes or both", s.failoverWAN))
@@ -64,12 +69,19 @@ func (b *bench) writeFailover(w io.Writer) {
 	}
 	p := printer{w}
 	p.text("### Changes of the primary")
-	p.line("Three regions with two nodes each, a PostgreSQL and a Redis Cluster of three; quorum commit, `fsync` on. The writes and reads a second of the table, or the half of them that the machine bears, come from a process of its own, sent without")
-	p.line("waiting for earlier ones, every other read with a token; where a region is killed or cut off, to the others. Pause: the longest time without an acknowledged write, as the clients saw it.")
-	p.line("Failed: answered with anything but success, reads that went back within a session among them. Lost: acknowledged, and not in the database at the end.")
-	p.line("Late: writes that a region which is cut off has acknowledged after its lease, while it is asked for them all the time. Saved: how often it had what only")
-	p.text("it had in a file when it was a standby again, by itself and held. The leader of the control plane: the primary stays where it is, or the series ends here.")
-	p.head("what", "wan", "writes and reads a second", "runs", "pause p50", "p99", "max", "writes", "reads", "failed writes", "failed reads", "lost", "twice", "late", "saved", "back as a standby p50", "")
+	p.line("Three regions with two nodes each, a PostgreSQL and a Redis Cluster of three; quorum commit, `fsync` on. " +
+		"The writes and reads a second of the table, or the half of them that the machine bears, " +
+		"come from a process of its own, sent without")
+	p.line("waiting for earlier ones, every other read with a token; where a region is killed or cut off, " +
+		"to the others. Pause: the longest time without an acknowledged write, as the clients saw it.")
+	p.line("Failed: answered with anything but success, reads that went back within a session among them. " +
+		"Lost: acknowledged, and not in the database at the end.")
+	p.line("Late: writes that a region which is cut off has acknowledged after its lease, while it is asked for them " +
+		"all the time. Saved: how often it had what only")
+	p.text("it had in a file when it was a standby again, by itself and held. The leader of the control plane: " +
+		"the primary stays where it is, or the series ends here.")
+	p.head("what", "wan", "writes and reads a second", "runs", "pause p50", "p99", "max", "writes", "reads",
+		"failed writes", "failed reads", "lost", "twice", "late", "saved", "back as a standby p50", "")
 	for _, s := range b.failovers {
 		var pauses, homes []time.Duration
 		writes, reads, failedWrites, failedReads := 0, 0, 0, 0
@@ -87,9 +99,12 @@ func (b *bench) writeFailover(w io.Writer) {
 		if s.kind == "isolate" {
 			late, saved = fmt.Sprint(s.late), fmt.Sprintf("%d of %d", s.saved, len(s.runs))
 		}
-		ok := s.cut == "" && s.lost+s.twice+s.late+failedReads+failedWrites == 0 && (s.kind != "isolate" || s.saved == len(s.runs)) && s.met(p50, p99, most)
-		p.row(s.what(), fmt.Sprint(s.wan), fmt.Sprintf("%d, %d", s.writeRate, s.readRate), fmt.Sprint(len(s.runs)), seconds(p50), seconds(p99), seconds(most), thousands(writes), thousands(reads),
-			fmt.Sprint(failedWrites), fmt.Sprint(failedReads), fmt.Sprint(s.lost), fmt.Sprint(s.twice), late, saved, back, met(ok))
+		ok := s.cut == "" && s.lost+s.twice+s.late+failedReads+failedWrites == 0 &&
+			(s.kind != "isolate" || s.saved == len(s.runs)) && s.met(p50, p99, most)
+		p.row(s.what(), fmt.Sprint(s.wan), fmt.Sprintf("%d, %d", s.writeRate, s.readRate), fmt.Sprint(len(s.runs)),
+			seconds(p50), seconds(p99), seconds(most), thousands(writes), thousands(reads),
+			fmt.Sprint(failedWrites), fmt.Sprint(failedReads), fmt.Sprint(s.lost), fmt.Sprint(s.twice), late,
+			saved, back, met(ok))
 	}
 	p.line("")
 	for _, s := range b.failovers {
@@ -97,7 +112,9 @@ func (b *bench) writeFailover(w io.Writer) {
 			p.text("Cut short: %s, wan %v: %s", s.kind, s.wan, firstWords(s.cut))
 		}
 	}
-	p.text("What the pause is made of as the controller measures it: median (greatest), in ms. The share of the intent is what had passed since the last renewal of the lease. A step that can be done before the intent, or after writes flow again, is not among them.")
+	p.text("What the pause is made of as the controller measures it: median (greatest), in ms. " +
+		"The share of the intent is what had passed since the last renewal of the lease. " +
+		"A step that can be done before the intent, or after writes flow again, is not among them.")
 	var steps []string
 	for _, s := range b.failovers {
 		for _, r := range s.runs {
@@ -138,7 +155,8 @@ func (b *bench) writeFailover(w io.Writer) {
 }
 
 func (s *failoverSeries) what() string {
-	return map[string]string{"switchover": "planned switchover", "kill": "primary region killed", "isolate": "primary region cut off", "leader": "control leader killed"}[s.kind]
+	return map[string]string{"switchover": "planned switchover", "kill": "primary region killed",
+		"isolate": "primary region cut off", "leader": "control leader killed"}[s.kind]
 }
 
 // met tells whether the pauses are what they should be.

@@ -138,7 +138,8 @@ func (t *trial) run(ctx context.Context) (httpResult, error) {
 			}
 			continue
 		}
-		b.say("HTTP: %s: nearby %v CPU, %.0f/s; canned %v CPU, %.0f/s; ratio %.2f", t.query, one.cpu, one.rate, other.cpu, other.rate, ratio(one.cpu, other.cpu))
+		b.say("HTTP: %s: nearby %v CPU, %.0f/s; canned %v CPU, %.0f/s; ratio %.2f",
+			t.query, one.cpu, one.rate, other.cpu, other.rate, ratio(one.cpu, other.cpu))
 		n, c = append(n, one), append(c, other)
 	}
 	missesAfter, err := t.misses(ctx)
@@ -254,7 +255,8 @@ func (t *trial) measure(ctx context.Context, p *process, addr string, d time.Dur
 	if err != nil {
 		return side{}, err
 	}
-	return side{cpu: (after - before) / time.Duration(l.requests), rate: float64(l.requests) / l.took.Seconds(), p50: l.p50, p99: l.p99}, nil
+	return side{cpu: (after - before) / time.Duration(l.requests), rate: float64(l.requests) / l.took.Seconds(),
+		p50: l.p50, p99: l.p99}, nil
 }
 
 func medians(all []side) side {

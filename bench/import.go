@@ -108,6 +108,7 @@ func (b *bench) importInto(ctx context.Context, program, file string) error {
 	}
 	rate := thousands(int(float64(b.stores) / took.Seconds()))
 	busy := (cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()).Round(10 * time.Millisecond)
-	b.say("import: %s: %s rows a second; the client took %v of CPU time and %.0f MiB", program, rate, busy, most/(1<<20))
+	b.say("import: %s: %s rows a second; the client took %v of CPU time and %.0f MiB",
+		program, rate, busy, most/(1<<20))
 	return nil
 }

@@ -195,7 +195,8 @@ func (b *bench) checkIndex() error {
 		hits = search(x, q, hits)
 		if fault := truth.fault(q, hits, want[i]); fault != "" {
 			if b.index.wrong++; b.index.firstFault == "" {
-				b.index.firstFault = fmt.Sprintf("nearest %d to %v, %v within %v m: %s", q.k, q.at.Lat, q.at.Lng, q.within, fault)
+				b.index.firstFault = fmt.Sprintf("nearest %d to %v, %v within %v m: %s",
+					q.k, q.at.Lat, q.at.Lng, q.within, fault)
 				b.say("wrong: %s", b.index.firstFault)
 			}
 		}

@@ -84,7 +84,9 @@ func (b *bench) measureLive(ctx context.Context) error {
 	if text, err := build.CombinedOutput(); err != nil {
 		rivalsMissing = fmt.Sprintf("it cannot be built: %v: %s", err, bytes.TrimSpace(text))
 	}
-	for _, e := range []liveEngine{{name: "Shortline"}, {name: "gorilla/websocket", rival: "gorilla"}, {name: "centrifuge", rival: "centrifuge"}} {
+	for _, e := range []liveEngine{
+		{name: "Shortline"}, {name: "gorilla/websocket", rival: "gorilla"}, {name: "centrifuge", rival: "centrifuge"},
+	} {
 		if e.rival != "" && rivalsMissing != "" {
 			b.live.rows = append(b.live.rows, liveRow{name: e.name, skipped: rivalsMissing})
 			continue
@@ -141,7 +143,9 @@ func (b *bench) measureLiveServer(ctx context.Context, e liveEngine) error {
 	per := b.liveConnections / liveProcesses
 	n := per * liveProcesses
 	for range liveProcesses {
-		f, err := startFleet(ctx, append(e.flags(), "-addr", addr, "-n", fmt.Sprint(per), "-follow", fmt.Sprint(liveFollow), "-stores", fmt.Sprint(liveStores), "-hot", fmt.Sprint(per/3))...)
+		f, err := startFleet(ctx,
+			append(e.flags(), "-addr", addr, "-n", fmt.Sprint(per), "-follow", fmt.Sprint(liveFollow),
+				"-stores", fmt.Sprint(liveStores), "-hot", fmt.Sprint(per/3))...)
 		if err != nil {
 			return err
 		}
@@ -164,7 +168,8 @@ func (b *bench) measureLiveServer(ctx context.Context, e liveEngine) error {
 		return err
 	}
 	row.goroutines = float64(told.Goroutines) / float64(n)
-	b.say("live: %s: %.1f KiB and %.2f goroutines a connection, %.1f CPU-s a million messages, p50 %v p99 %v", e.name, row.rss/1024, row.goroutines, row.steady.perMillion(), row.steady.p50, row.steady.p99)
+	b.say("live: %s: %.1f KiB and %.2f goroutines a connection, %.1f CPU-s a million messages, p50 %v p99 %v",
+		e.name, row.rss/1024, row.goroutines, row.steady.perMillion(), row.steady.p50, row.steady.p99)
 	if err := order(fmt.Sprint("rate=0&hot=", liveHotRate)); err != nil {
 		return err
 	}
@@ -174,7 +179,8 @@ func (b *bench) measureLiveServer(ctx context.Context, e liveEngine) error {
 	if err := order("hot=0"); err != nil {
 		return err
 	}
-	b.say("live: %s: hot store: %.1f CPU-s a million messages, p50 %v p99 %v", e.name, row.hot.perMillion(), row.hot.p50, row.hot.p99)
+	b.say("live: %s: hot store: %.1f CPU-s a million messages, p50 %v p99 %v",
+		e.name, row.hot.perMillion(), row.hot.p50, row.hot.p99)
 	b.live.rows = append(b.live.rows, row)
 	if e.rival != "" {
 		return nil
@@ -202,7 +208,8 @@ func (b *bench) measureStalled(ctx context.Context, pid int, addr, controlAddr s
 	if err != nil {
 		return err
 	}
-	stalled, err := startFleet(ctx, "-addr", addr, "-n", fmt.Sprint(liveStalled), "-follow", fmt.Sprint(stalledFollow), "-stores", fmt.Sprint(liveStores), "-stall")
+	stalled, err := startFleet(ctx, "-addr", addr, "-n", fmt.Sprint(liveStalled), "-follow", fmt.Sprint(stalledFollow),
+		"-stores", fmt.Sprint(liveStores), "-stall")
 	if err != nil {
 		return err
 	}
@@ -236,7 +243,8 @@ func (b *bench) measureStalled(ctx context.Context, pid int, addr, controlAddr s
 	}
 	r.wrong, r.of = got.Wrong, got.Checked
 	b.live.stall = r
-	b.say("live: %d stalled: %.1f KiB of the server, %.1f KiB of the kernel each; p99 %v, before %v; %d of %d values wrong after reading again", r.clients, r.server/1024, r.kernel/1024, r.while.p99, r.before.p99, r.wrong, r.of)
+	b.say("live: %d stalled: %.1f KiB of the server, %.1f KiB of the kernel each; p99 %v, before %v; %d of %d values "+
+		"wrong after reading again", r.clients, r.server/1024, r.kernel/1024, r.while.p99, r.before.p99, r.wrong, r.of)
 	return nil
 }
 
@@ -261,13 +269,16 @@ func held(ctx context.Context, addr string) (server, kernel int64, err error) {
 }
 
 // measureDrain stops the server under load, with another one to go to.
-func (b *bench) measureDrain(ctx context.Context, e liveEngine, server *process, controlAddr string, clients []*fleet) error {
+func (b *bench) measureDrain(
+	ctx context.Context, e liveEngine, server *process, controlAddr string, clients []*fleet,
+) error {
 	other, addr, otherControl, err := e.start(ctx)
 	if err != nil {
 		return err
 	}
 	defer other.stop()
-	err = errors.Join(control(ctx, controlAddr, "rate=500&to=http://"+addr, nil), control(ctx, otherControl, "rate=500", nil))
+	err = errors.Join(control(ctx, controlAddr, "rate=500&to=http://"+addr, nil),
+		control(ctx, otherControl, "rate=500", nil))
 	if err != nil {
 		return err
 	}
@@ -305,7 +316,8 @@ func (b *bench) measureDrain(ctx context.Context, e liveEngine, server *process,
 		r.wrong, r.of = r.wrong+got.Wrong, r.of+got.Checked
 	}
 	b.live.drain = r
-	b.say("live: %s of %s moved in %v, %d lost, %d of %s values wrong", thousands(int(r.moved)), thousands(int(total)), r.took.Round(100*time.Millisecond), r.lost, r.wrong, thousands(r.of))
+	b.say("live: %s of %s moved in %v, %d lost, %d of %s values wrong", thousands(int(r.moved)), thousands(int(total)),
+		r.took.Round(100*time.Millisecond), r.lost, r.wrong, thousands(r.of))
 	return nil
 }
 
@@ -343,7 +355,8 @@ func measureTurn(ctx context.Context, pid int, clients []*fleet, d time.Duration
 		return t, err
 	}
 	now := usageNow()
-	t.cpu, t.took, t.idle = after-before, time.Since(began), ratio(now.idle-machine.idle, max(1, now.total-machine.total))
+	t.cpu, t.took, t.idle = after-before, time.Since(began),
+		ratio(now.idle-machine.idle, max(1, now.total-machine.total))
 	counts := make([]int64, 20_001)
 	for _, f := range clients {
 		r, err := f.ask("end")
@@ -409,38 +422,56 @@ func (b *bench) writeLive(w io.Writer) {
 		return
 	}
 	n := b.liveConnections / liveProcesses * liveProcesses
-	p.text("One server process with %s WebSockets from %d other processes, each following %d of %s stores; %s updates a second, and then one store that a third of them follow, %d times a second. "+
-		"A message's age is from the moment of the change to that at which the client has it. Same clients, same messages, one server after the other.", thousands(n), liveProcesses, liveFollow, thousands(liveStores), thousands(liveRate), liveHotRate)
-	p.head("server", "memory a connection, after the load", "goroutines a connection", "messages a second", "server CPU-s a million messages", "p50 / p99", "hot store: messages a second", "CPU-s a million", "p50 / p99", "CPU idle")
+	p.text("One server process with %s WebSockets from %d other processes, each following %d of %s stores; "+
+		"%s updates a second, and then one store that a third of them follow, %d times a second. "+
+		"A message's age is from the moment of the change to that at which the client has it. Same clients, "+
+		"same messages, one server after the other.", thousands(n), liveProcesses, liveFollow, thousands(liveStores),
+		thousands(liveRate), liveHotRate)
+	p.head("server", "memory a connection, after the load", "goroutines a connection", "messages a second",
+		"server CPU-s a million messages", "p50 / p99", "hot store: messages a second", "CPU-s a million",
+		"p50 / p99", "CPU idle")
 	for _, r := range b.live.rows {
 		if r.skipped != "" {
 			p.row(r.name, "skipped: "+r.skipped, "–", "–", "–", "–", "–", "–", "–", "–")
 			continue
 		}
 		rate := func(t liveTurn) string { return thousands(int(float64(t.messages) / t.took.Seconds())) }
-		p.row(r.name, fmt.Sprintf("**%.1f KiB**", r.rss/1024), fmt.Sprintf("%.2f", r.goroutines), rate(r.steady), fmt.Sprintf("**%.1f**", r.steady.perMillion()),
-			millis(r.steady.p50)+" / "+millis(r.steady.p99), rate(r.hot), fmt.Sprintf("%.1f", r.hot.perMillion()), millis(r.hot.p50)+" / "+millis(r.hot.p99), fmt.Sprintf("%.0f %%, %.0f %%", 100*r.steady.idle, 100*r.hot.idle))
+		p.row(r.name, fmt.Sprintf("**%.1f KiB**", r.rss/1024), fmt.Sprintf("%.2f", r.goroutines), rate(r.steady),
+			fmt.Sprintf("**%.1f**", r.steady.perMillion()),
+			millis(r.steady.p50)+" / "+millis(r.steady.p99), rate(r.hot), fmt.Sprintf("%.1f", r.hot.perMillion()),
+			millis(r.hot.p50)+" / "+millis(r.hot.p99),
+			fmt.Sprintf("%.0f %%, %.0f %%", 100*r.steady.idle, 100*r.hot.idle))
 	}
 	p.line("")
 	if len(b.live.rows) > 0 && b.liveConnections >= 15_000 {
 		r := b.live.rows[0]
-		p.text("Targets: ≤ 8 KiB a connection: %s; ≤ 1 goroutine (and a few for all): %s; ≤ 20 CPU-s a million messages: %s; p50 ≤ 5 ms and p99 ≤ 50 ms: %s.",
-			met(r.rss <= 8<<10), met(r.goroutines <= 1.01), met(r.steady.perMillion() <= 20), met(r.steady.p50 <= 5*time.Millisecond && r.steady.p99 <= 50*time.Millisecond))
+		p.text("Targets: ≤ 8 KiB a connection: %s; ≤ 1 goroutine (and a few for all): %s; ≤ 20 CPU-s a million "+
+			"messages: %s; p50 ≤ 5 ms and p99 ≤ 50 ms: %s.",
+			met(r.rss <= 8<<10), met(r.goroutines <= 1.01), met(r.steady.perMillion() <= 20),
+			met(r.steady.p50 <= 5*time.Millisecond && r.steady.p99 <= 50*time.Millisecond))
 	}
 	if len(b.live.rows) > 0 && b.live.rows[0].skipped == "" {
 		hot := b.live.rows[0].hot
-		due, sent := float64(b.liveConnections/liveProcesses/3*liveProcesses*liveHotRate), float64(hot.messages)/hot.took.Seconds()
+		due, sent := float64(b.liveConnections/liveProcesses/3*liveProcesses*liveHotRate),
+			float64(hot.messages)/hot.took.Seconds()
 		if sent < 0.95*due {
-			p.text("Of the hot store %s messages a second were due. Shortline sent %s, for which it took %.2f of a core: the clients had the rest of the machine, and what was not sent had been replaced by a newer value.",
+			p.text("Of the hot store %s messages a second were due. Shortline sent %s, for which it took %.2f of a "+
+				"core: the clients had the rest of the machine, and what was not sent had been replaced by "+
+				"a newer value.",
 				thousands(int(due)), thousands(int(sent)), hot.cpu.Seconds()/hot.took.Seconds())
 		}
 	}
 	if r := b.live.stall; r != nil {
-		p.text("%d clients more, each following %d stores, that read nothing: **%.1f KiB** of the server (heap and stacks after a collection) and **%.1f KiB** of the kernel's TCP each (both ends of the connection are on this machine); the age of the others' messages is p50 %s, p99 %s, before %s, %s. "+
-			"When they read again, %d of %s values were not the newest.", r.clients, stalledFollow, r.server/1024, r.kernel/1024, millis(r.while.p50), millis(r.while.p99), millis(r.before.p50), millis(r.before.p99), r.wrong, thousands(r.of))
+		p.text("%d clients more, each following %d stores, that read nothing: **%.1f KiB** of the server (heap and "+
+			"stacks after a collection) and **%.1f KiB** of the kernel's TCP each (both ends of the connection are on "+
+			"this machine); the age of the others' messages is p50 %s, p99 %s, before %s, %s. "+
+			"When they read again, %d of %s values were not the newest.", r.clients, stalledFollow, r.server/1024,
+			r.kernel/1024, millis(r.while.p50), millis(r.while.p99), millis(r.before.p50), millis(r.before.p99),
+			r.wrong, thousands(r.of))
 	}
 	if r := b.live.drain; r != nil {
-		p.text("The server was stopped under load with another one to go to: **%s of %s connections moved in %.1f s**, %d lost, %d of %s final values wrong.",
+		p.text("The server was stopped under load with another one to go to: **%s of %s connections moved in %.1f "+
+			"s**, %d lost, %d of %s final values wrong.",
 			thousands(int(r.moved)), thousands(int(r.connections)), r.took.Seconds(), r.lost, r.wrong, thousands(r.of))
 	}
 }

@@ -128,7 +128,8 @@ func clientsLive(ctx context.Context, args []string, stdout io.Writer) error {
 				return err
 			}
 		}
-		r.Messages, r.Subscribed, r.Lost, r.Moved = c.messages.Load(), c.subscribed.Load(), c.lost.Load(), c.moved.Load()
+		r.Messages, r.Subscribed, r.Lost, r.Moved = c.messages.Load(), c.subscribed.Load(),
+			c.lost.Load(), c.moved.Load()
 		text, err := json.Marshal(r)
 		if err != nil {
 			return err
@@ -327,19 +328,23 @@ func (cl *liveClient) subscribe(conn net.Conn) error {
 	for _, store := range cl.follow {
 		names = append(names, strconv.Quote(cl.id(store)))
 	}
-	return ws.WriteFrame(conn, ws.MaskFrame(ws.NewTextFrame([]byte(`{"op":"subscribe","stores":[`+strings.Join(names, ",")+`]}`))))
+	return ws.WriteFrame(conn,
+		ws.MaskFrame(ws.NewTextFrame([]byte(`{"op":"subscribe","stores":[`+strings.Join(names, ",")+`]}`))))
 }
 
 // dialSocket opens a WebSocket; receive bounds what the kernel keeps for a client that does not read.
 func dialSocket(addr string, receive int) (net.Conn, *bufio.Reader, error) {
 	dialer := net.Dialer{Timeout: 30 * time.Second, Control: func(_, _ string, raw syscall.RawConn) (err error) {
 		if receive > 0 {
-			cerr := raw.Control(func(fd uintptr) { err = syscall.SetsockoptInt(int(fd), syscall.SOL_SOCKET, syscall.SO_RCVBUF, receive) })
+			cerr := raw.Control(func(fd uintptr) {
+				err = syscall.SetsockoptInt(int(fd), syscall.SOL_SOCKET, syscall.SO_RCVBUF, receive)
+			})
 			err = errors.Join(err, cerr)
 		}
 		return err
 	}}
-	conn, r, _, err := ws.Dialer{NetDial: dialer.DialContext, ReadBufferSize: 512}.Dial(context.Background(), "ws://"+addr+"/v1/live")
+	conn, r, _, err := ws.Dialer{NetDial: dialer.DialContext, ReadBufferSize: 512}.Dial(context.Background(),
+		"ws://"+addr+"/v1/live")
 	if err == nil && r == nil {
 		r = bufio.NewReaderSize(conn, 512)
 	}

@@ -61,8 +61,9 @@ func serveLive(ctx context.Context, args []string, stdout io.Writer) error {
 		s.values[i].Store(-1)
 	}
 	source := newSource(data)
-	server, err := edge.New(edge.Config{DetailsBytes: 64 << 20}, edge.Deps{Catalog: catalog, Feed: source, Writer: source, Details: source,
-		Elsewhere: s, Log: slog.New(slog.NewTextHandler(os.Stderr, nil))})
+	server, err := edge.New(edge.Config{DetailsBytes: 64 << 20},
+		edge.Deps{Catalog: catalog, Feed: source, Writer: source, Details: source,
+			Elsewhere: s, Log: slog.New(slog.NewTextHandler(os.Stderr, nil))})
 	if err != nil {
 		return err
 	}
@@ -88,7 +89,8 @@ func serveLive(ctx context.Context, args []string, stdout io.Writer) error {
 		}
 		return nil
 	})
-	if _, err := fmt.Fprintf(stdout, "ready %s %s %s\n", listeners[0].Addr(), listeners[1].Addr(), listeners[2].Addr()); err != nil {
+	if _, err := fmt.Fprintf(stdout, "ready %s %s %s\n",
+		listeners[0].Addr(), listeners[1].Addr(), listeners[2].Addr()); err != nil {
 		return err
 	}
 	return group.Wait()
@@ -156,5 +158,7 @@ func (s *liveServer) change(i int) shortline.Change {
 	length := int(now.UnixMicro() % 1_000_000)
 	s.values[i].Store(int64(length))
 	return shortline.Change{Kind: shortline.QueueSet, Subject: string(storeID(i)), Rev: 1<<20 + s.revs[i], At: now,
-		Queue: &shortline.Queue{Length: length, UpdatedAt: now.UTC().Truncate(time.Millisecond), Rev: 1<<20 + s.revs[i]}}
+		Queue: &shortline.Queue{
+			Length: length, UpdatedAt: now.UTC().Truncate(time.Millisecond), Rev: 1<<20 + s.revs[i],
+		}}
 }

@@ -69,12 +69,15 @@ func (g *generator) run(ctx context.Context, addr, urls string, d time.Duration,
 	if err != nil {
 		return load{}, err
 	}
-	return runLoad(exec.CommandContext(ctx, self, "load", "-addr", addr, "-urls", urls, "-connections", fmt.Sprint(g.connections),
+	return runLoad(exec.CommandContext(ctx, self, "load", "-addr", addr, "-urls", urls,
+		"-connections", fmt.Sprint(g.connections),
 		"-for", d.String(), "-seed", fmt.Sprint(seed)))
 }
 
 // runWrk runs wrk with a script and what that takes.
-func runWrk(ctx context.Context, script string, connections int, d time.Duration, url string, args ...string) (load, error) {
+func runWrk(
+	ctx context.Context, script string, connections int, d time.Duration, url string, args ...string,
+) (load, error) {
 	file, err := os.CreateTemp("", "shortline-bench-*.lua")
 	if err != nil {
 		return load{}, err
@@ -85,8 +88,9 @@ func runWrk(ctx context.Context, script string, connections int, d time.Duration
 		return load{}, err
 	}
 	seconds := (d + time.Second - 1) / time.Second // it knows no fractions
-	return runLoad(exec.CommandContext(ctx, "wrk", append([]string{"-t1", fmt.Sprintf("-c%d", connections), fmt.Sprintf("-d%ds", seconds),
-		"--timeout", "10s", "-s", file.Name(), url, "--"}, args...)...))
+	return runLoad(exec.CommandContext(ctx,
+		"wrk", append([]string{"-t1", fmt.Sprintf("-c%d", connections), fmt.Sprintf("-d%ds", seconds),
+			"--timeout", "10s", "-s", file.Name(), url, "--"}, args...)...))
 }
 
 func runLoad(cmd *exec.Cmd) (load, error) {
@@ -107,7 +111,8 @@ func parseLoad(out []byte) (load, error) {
 	if _, err := fmt.Sscanf(string(out[at:]), loadLine, &l.requests, &took, &l.failed, &p50, &p99); err != nil {
 		return load{}, fmt.Errorf("read the load generator's result: %w\n%s", err, out)
 	}
-	l.took, l.p50, l.p99 = time.Duration(took)*time.Microsecond, time.Duration(p50)*time.Microsecond, time.Duration(p99)*time.Microsecond
+	l.took, l.p50, l.p99 = time.Duration(took)*time.Microsecond, time.Duration(p50)*time.Microsecond,
+		time.Duration(p99)*time.Microsecond
 	if l.requests == 0 || l.failed > 0 {
 		return l, fmt.Errorf("%d requests, of which %d failed", l.requests, l.failed)
 	}

@@ -67,7 +67,8 @@ type config struct {
 }
 
 // parts are what -parts can name, in the order in which they run.
-var parts = []string{"index", "engines", "updates", "http", "writes", "visibility", "start", "live", "import", "tills", "truth", "held", "failover", "soak"}
+var parts = []string{"index", "engines", "updates", "http", "writes", "visibility", "start", "live", "import", "tills",
+	"truth", "held", "failover", "soak"}
 
 func parseFlags(args []string, stderr io.Writer) (*config, error) {
 	c := &config{updateTurn: time.Second}
@@ -77,7 +78,9 @@ func parseFlags(args []string, stderr io.Writer) (*config, error) {
 	f.IntVar(&c.stores, "stores", 1_000_000, "how many stores")
 	f.IntVar(&c.checks, "checks", 10_000, "how many answers of the index are compared with brute force")
 	f.BoolVar(&c.huge, "huge", false, "measure the index with 10,000,000 stores too; takes about 4 GB and two minutes")
-	list := f.String("parts", strings.Join(parts[:slices.Index(parts, "import")], ","), "which `parts` to run; the others are import, tills, truth, which simulates a town for a minute, held, which takes 15 minutes, and failover and soak, which take half an hour each")
+	list := f.String("parts", strings.Join(parts[:slices.Index(parts, "import")], ","), "which `parts` to run; "+
+		"the others are import, tills, truth, which simulates a town for a minute, held, which takes 15 minutes, "+
+		"and failover and soak, which take half an hour each")
 	f.StringVar(&c.output, "o", "", "`file` whose generated part is replaced, such as docs/performance.md")
 	f.IntVar(&c.rounds, "rounds", 5, "HTTP: how many times each server is measured, in turns")
 	f.DurationVar(&c.turn, "turn", 5*time.Second, "HTTP: how long one measurement takes")
@@ -88,7 +91,8 @@ func parseFlags(args []string, stderr io.Writer) (*config, error) {
 	f.IntVar(&c.turns, "turns", 8, "updates: how many turns with and as many without")
 	f.IntVar(&c.liveConnections, "live-connections", 15_000, "live: how many connections")
 	f.IntVar(&c.tills, "tills", 10_000, "tills: how many, each with a store of its own")
-	f.DurationVar(&c.tillPeriod, "till-period", time.Minute, "tills: how often each reports; the part takes five periods")
+	f.DurationVar(&c.tillPeriod, "till-period", time.Minute,
+		"tills: how often each reports; the part takes five periods")
 	c.failoverSettings.bind(f)
 	f.DurationVar(&c.heldTime, "held", 10*time.Minute, "held: how long the load runs beside an open transaction")
 	f.DurationVar(&c.soakTime, "soak", 30*time.Minute, "soak: how long")
@@ -109,7 +113,8 @@ func parseFlags(args []string, stderr io.Writer) (*config, error) {
 	})
 	c.command = "go run ./bench" + strings.ReplaceAll(c.command, "=true", "")
 	if *quick {
-		for name, value := range map[string]string{"stores": "25000", "checks": "2000", "rounds": "3", "turn": "1s", "urls": "10000",
+		for name, value := range map[string]string{"stores": "25000", "checks": "2000", "rounds": "3", "turn": "1s",
+			"urls":   "10000",
 			"budget": "500ms", "turns": "3", "live-connections": "1500", "tills": "1000", "till-period": "6s"} {
 			if !given[name] {
 				_ = f.Set(name, value) // it is a flag's, of its form
@@ -131,7 +136,8 @@ func (c *config) validate() error {
 	if c.stores < 1000 || c.stores > 100_000_000 {
 		faults = append(faults, fmt.Errorf("-stores %d is not between 1000 and 100000000", c.stores))
 	}
-	for name, n := range map[string]int{"checks": c.checks, "rounds": c.rounds, "connections": c.connections, "urls": c.urls, "updates": c.updates, "turns": c.turns, "live-connections": c.liveConnections} {
+	for name, n := range map[string]int{"checks": c.checks, "rounds": c.rounds, "connections": c.connections,
+		"urls": c.urls, "updates": c.updates, "turns": c.turns, "live-connections": c.liveConnections} {
 		if n < 1 {
 			faults = append(faults, fmt.Errorf("-%s must be at least 1", name))
 		}
@@ -245,7 +251,10 @@ func (b *bench) measure(ctx context.Context) (err error) {
 	for _, part := range []struct {
 		name string
 		run  func(context.Context) error
-	}{{"index", b.measureIndex}, {"engines", b.measureEngines}, {"updates", b.measureUpdates}, {"http", b.measureHTTP}, {"writes", b.measureWrites}, {"visibility", b.measureVisibility}, {"start", b.measureStart}, {"live", b.measureLive}, {"import", b.measureImport}, {"tills", b.measureTills}, {"truth", b.measureTruth}, {"held", b.measureHeld}, {"failover", b.measureFailover}, {"soak", b.measureSoak}} {
+	}{{"index", b.measureIndex}, {"engines", b.measureEngines}, {"updates", b.measureUpdates}, {"http", b.measureHTTP},
+		{"writes", b.measureWrites}, {"visibility", b.measureVisibility}, {"start", b.measureStart},
+		{"live", b.measureLive}, {"import", b.measureImport}, {"tills", b.measureTills}, {"truth", b.measureTruth},
+		{"held", b.measureHeld}, {"failover", b.measureFailover}, {"soak", b.measureSoak}} {
 		if !b.wants(part.name) {
 			continue
 		}

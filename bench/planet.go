@@ -49,7 +49,8 @@ func buildProgram(ctx context.Context) (program, dir string, err error) {
 		return "", "", err
 	}
 	program = filepath.Join(dir, "shortline")
-	out, err := exec.CommandContext(ctx, "go", "build", "-o", program, "github.com/shortline/shortline/cmd/shortline").CombinedOutput()
+	out, err := exec.CommandContext(ctx, "go", "build", "-o", program, "github.com/shortline/shortline/cmd/shortline").
+		CombinedOutput()
 	if err != nil {
 		return "", dir, fmt.Errorf("build shortline: %w\n%s", err, out)
 	}
@@ -195,7 +196,8 @@ func (b *bench) visibleFrom(ctx context.Context, p *planet.Planet, r *planet.Reg
 	for i := range updates + 10 {
 		length, id := i, storeID(i%fewStores)
 		sent := time.Now()
-		if _, err := nodes[first+i%len(r.Nodes)].SetQueue(ctx, shortline.QueueUpdate{ID: id, Length: &length}, client.WriteOptions{}); err != nil {
+		if _, err := nodes[first+i%len(r.Nodes)].SetQueue(ctx, shortline.QueueUpdate{ID: id, Length: &length},
+			client.WriteOptions{}); err != nil {
 			return fmt.Errorf("update at %s: %w", r.ID, err)
 		}
 		answered := time.Now()
@@ -244,7 +246,8 @@ func (b *bench) measureStart(ctx context.Context) error {
 			}
 			res.live = heap / float64(b.stores)
 			res.bytes = (residentBytes(node.PID()) - empty) / float64(b.stores)
-			b.say("start: ready after %v, %.0f bytes a store live, %.0f resident", res.ready.Round(time.Millisecond), res.live, res.bytes)
+			b.say("start: ready after %v, %.0f bytes a store live, %.0f resident",
+				res.ready.Round(time.Millisecond), res.live, res.bytes)
 			b.starts = append(b.starts, res)
 			if err := node.Stop(); err != nil {
 				return err
@@ -257,7 +260,8 @@ func (b *bench) measureStart(ctx context.Context) error {
 // load commits all stores and their queues, several transactions at once.
 func (b *bench) load(ctx context.Context, db *planet.Database) (err error) {
 	const workers, chunk = 4, 500
-	store, err := postgres.Open(ctx, postgres.Config{Write: db.DSN("shortline_writer", "shortline"), WriteConns: workers})
+	store, err := postgres.Open(ctx,
+		postgres.Config{Write: db.DSN("shortline_writer", "shortline"), WriteConns: workers})
 	if err != nil {
 		return err
 	}
@@ -271,7 +275,8 @@ func (b *bench) load(ctx context.Context, db *planet.Database) (err error) {
 					st := b.data.store(i)
 					writes = append(writes, replication.Item{Put: &st})
 					if q := b.data.queue(i, time.Now()); q != nil {
-						queues = append(queues, replication.Item{Queue: &shortline.QueueUpdate{ID: st.ID, Length: &q.Length}})
+						queues = append(queues,
+							replication.Item{Queue: &shortline.QueueUpdate{ID: st.ID, Length: &q.Length}})
 					}
 				}
 				if _, _, err := store.Commit(ctx, []replication.Write{{Items: writes}, {Items: queues}}); err != nil {
@@ -313,9 +318,13 @@ func (b *bench) writePlanet(w io.Writer) {
 	p := printer{w}
 	if len(b.visible) > 0 {
 		p.text("### Visible everywhere")
-		p.line("%d single updates (with `--wan` %d), one after the other, to the nodes of one region of three with two nodes each; quorum commit, `fsync` on. Answered: from", visibleUpdates, visibleUpdatesWAN)
-		p.text("sending to the answer. Visible: from the answer until every node of all regions has answered with it. With `--wan` the simulated round trip is part of both.")
-		p.head("sent to", "wan", "answered p50 (p99)", "visible everywhere p50 (p99)", "farthest round trip", "p99 at most 25 ms beyond it")
+		p.line("%d single updates (with `--wan` %d), one after the other, to the nodes of one region of three with "+
+			"two nodes each; quorum commit, `fsync` on. Answered: from", visibleUpdates, visibleUpdatesWAN)
+		p.text(
+			"sending to the answer. Visible: from the answer until every node of all regions has answered with it. " +
+				"With `--wan` the simulated round trip is part of both.")
+		p.head("sent to", "wan", "answered p50 (p99)", "visible everywhere p50 (p99)", "farthest round trip",
+			"p99 at most 25 ms beyond it")
 		for _, r := range b.visible {
 			p.row(string(r.from), fmt.Sprint(r.wan), quantiles(r.acked), quantiles(r.visible), fmt.Sprint(r.farthest),
 				met(quantile(r.visible, 0.99) <= r.farthest+25*time.Millisecond))
@@ -326,10 +335,14 @@ func (b *bench) writePlanet(w io.Writer) {
 	b.writeQuorum(p)
 	if len(b.starts) > 0 {
 		p.text("### Start of a node")
-		p.text("From the start of the process to its ready line, with all stores in PostgreSQL on the same machine; live: the heap after a collection; resident: memory of the process right after the start, less that of a node without stores, with garbage that is still to be collected. At most 15 s and 250 live bytes at a million.")
+		p.text("From the start of the process to its ready line, with all stores in PostgreSQL on the same machine; " +
+			"live: the heap after a collection; resident: memory of the process right after the start, " +
+			"less that of a node without stores, with garbage that is still to be collected. " +
+			"At most 15 s and 250 live bytes at a million.")
 		p.head("stores", "ready after", "live bytes a store", "resident", "")
 		for _, r := range b.starts {
-			p.row(thousands(r.stores), fmt.Sprintf("%.1f s", r.ready.Seconds()), fmt.Sprintf("%.0f", r.live), fmt.Sprintf("%.0f", r.bytes), met(r.ready <= 15*time.Second && r.live <= 250))
+			p.row(thousands(r.stores), fmt.Sprintf("%.1f s", r.ready.Seconds()), fmt.Sprintf("%.0f", r.live),
+				fmt.Sprintf("%.0f", r.bytes), met(r.ready <= 15*time.Second && r.live <= 250))
 		}
 		p.line("")
 	}

@@ -38,19 +38,20 @@ func (b *bench) seenLive(ctx context.Context, p *planet.Planet, from *planet.Reg
 		if err != nil {
 			return err
 		}
-		live, err := c.NewLive(client.LiveConfig{Stores: []shortline.StoreID{storeID(0)}, Stay: true, On: func(e client.LiveEvent) error {
-			length := -1
-			if e.Kind == client.LiveChanged {
-				length = e.Queue.Length
-			} else if e.Kind != client.LiveSnapshot {
-				return e.Err
-			}
-			select {
-			case arrived <- seen{i, length, time.Now()}:
-			case <-ctx.Done():
-			}
-			return nil
-		}})
+		live, err := c.NewLive(client.LiveConfig{Stores: []shortline.StoreID{storeID(0)}, Stay: true,
+			On: func(e client.LiveEvent) error {
+				length := -1
+				if e.Kind == client.LiveChanged {
+					length = e.Queue.Length
+				} else if e.Kind != client.LiveSnapshot {
+					return e.Err
+				}
+				select {
+				case arrived <- seen{i, length, time.Now()}:
+				case <-ctx.Done():
+				}
+				return nil
+			}})
 		if err != nil {
 			return err
 		}
@@ -95,7 +96,8 @@ func (b *bench) seenLive(ctx context.Context, p *planet.Planet, from *planet.Reg
 	}
 	for i := range updates + 10 {
 		length, sent := 1_000+i, time.Now()
-		if _, err := sender.SetQueue(ctx, shortline.QueueUpdate{ID: storeID(0), Length: &length}, client.WriteOptions{}); err != nil {
+		if _, err := sender.SetQueue(ctx, shortline.QueueUpdate{ID: storeID(0), Length: &length},
+			client.WriteOptions{}); err != nil {
 			return fmt.Errorf("update at %s: %w", from.ID, err)
 		}
 		err := all(length, func(s seen) {
@@ -129,8 +131,10 @@ func (b *bench) writeSeen(p printer) {
 		return
 	}
 	p.text("### Seen live in another region")
-	p.line("The same, over WebSockets: from sending an update to one region until a client that follows the store at a node of another has the message. The simulated way is from the region to the primary and from")
-	p.text("there to the other one, half a round trip each, and in the primary region itself the round trip to the standby that confirms; what is beyond it is our own.")
+	p.line("The same, over WebSockets: from sending an update to one region until a client that follows the store at " +
+		"a node of another has the message. The simulated way is from the region to the primary and from")
+	p.text("there to the other one, half a round trip each, and in the primary region itself the round trip to the " +
+		"standby that confirms; what is beyond it is our own.")
 	p.head("sent to", "seen at", "wan", "after p50 (p99)", "simulated way", "beyond it p50 (p99)")
 	for _, r := range b.seen {
 		beyond := make([]time.Duration, len(r.took))

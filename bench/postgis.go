@@ -37,9 +37,11 @@ func startPostGIS(ctx context.Context, b *bench) (_ engine, err error) {
 			e.stop()
 		}
 	}()
-	e.server, err = planet.StartPostgres(ctx, planet.PostgresConfig{Name: "postgis", NoFsync: true, Settings: map[string]string{
-		"shared_buffers": "1GB", "maintenance_work_mem": "512MB", "max_wal_size": "8GB", "jit": "off", "autovacuum": "off",
-		"max_parallel_workers_per_gather": "0", "random_page_cost": "1.1"}})
+	e.server, err = planet.StartPostgres(ctx,
+		planet.PostgresConfig{Name: "postgis", NoFsync: true, Settings: map[string]string{
+			"shared_buffers": "1GB", "maintenance_work_mem": "512MB", "max_wal_size": "8GB", "jit": "off",
+			"autovacuum":                      "off",
+			"max_parallel_workers_per_gather": "0", "random_page_cost": "1.1"}})
 	if err != nil {
 		return nil, err
 	}
@@ -57,9 +59,10 @@ func (e *postgis) load(ctx context.Context, b *bench) error {
 		return fmt.Errorf("load PostGIS: %w", err)
 	}
 	points := b.data.points
-	_, err := e.conn.CopyFrom(ctx, pgx.Identifier{"places"}, []string{"id", "lng", "lat"}, pgx.CopyFromSlice(len(points), func(i int) ([]any, error) {
-		return []any{string(storeID(i)), points[i].Lng, points[i].Lat}, nil
-	}))
+	_, err := e.conn.CopyFrom(ctx, pgx.Identifier{"places"}, []string{"id", "lng", "lat"},
+		pgx.CopyFromSlice(len(points), func(i int) ([]any, error) {
+			return []any{string(storeID(i)), points[i].Lng, points[i].Lat}, nil
+		}))
 	if err != nil {
 		return fmt.Errorf("load PostGIS: %w", err)
 	}
@@ -74,7 +77,8 @@ func (e *postgis) load(ctx context.Context, b *bench) error {
 		}
 	}
 	var postgres, lib string
-	if err := e.conn.QueryRow(ctx, "SELECT pg_backend_pid(), current_setting('server_version'), postgis_lib_version()").Scan(&e.backend, &postgres, &lib); err != nil {
+	if err := e.conn.QueryRow(ctx, "SELECT pg_backend_pid(), current_setting('server_version'), postgis_lib_version()").
+		Scan(&e.backend, &postgres, &lib); err != nil {
 		return fmt.Errorf("ask PostgreSQL for its version: %w", err)
 	}
 	b.machine.add("PostgreSQL " + postgres + " with PostGIS " + lib)

@@ -96,7 +96,8 @@ func serveSelf(ctx context.Context, args ...string) (*process, []string, error) 
 // which then stops everything in order.
 func serveProgram(ctx context.Context, cmd *exec.Cmd) (*process, []string, error) {
 	ctx, cancel := context.WithCancel(ctx)
-	p := &process{name: filepath.Base(cmd.Path) + " " + cmd.Args[1], cancel: cancel, output: new(tail), said: make(chan string, 16)}
+	p := &process{name: filepath.Base(cmd.Path) + " " + cmd.Args[1], cancel: cancel, output: new(tail),
+		said: make(chan string, 16)}
 	bound := exec.CommandContext(ctx, cmd.Path, cmd.Args[1:]...)
 	bound.Env, bound.Stdin, bound.Stdout, bound.Stderr = cmd.Env, cmd.Stdin, &lines{c: p.said}, p.output
 	bound.Cancel = func() error { return bound.Process.Signal(syscall.SIGTERM) }

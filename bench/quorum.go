@@ -46,7 +46,8 @@ func (b *bench) measureQuorum(ctx context.Context, p *planet.Planet, wan bool) e
 		if err != nil {
 			return err
 		}
-		b.say("writes with quorum, wan %v: %d clients that pause for %v: %.0f a second, p50 %v, p99 %v, %d failed", wan, clients.clients, clients.pause, l.rate(), l.p50, l.p99, l.failed)
+		b.say("writes with quorum, wan %v: %d clients that pause for %v: %.0f a second, p50 %v, p99 %v, %d failed",
+			wan, clients.clients, clients.pause, l.rate(), l.p50, l.p99, l.failed)
 		b.quorum = append(b.quorum, quorumResult{wan, clients, l, nearest})
 	}
 	return nil
@@ -57,11 +58,15 @@ func (b *bench) writeQuorum(p printer) {
 		return
 	}
 	p.text("### Writes with quorum commit")
-	p.text("Single updates to %s stores at one node of the primary region, each acknowledged once the standby of another region has it on disk; three regions of two nodes, `fsync` on, everything on this machine. "+
-		"For a client: half of its updates within one round trip to the nearest standby and %v.", thousands(writeStores), quorumGrace)
-	p.head("clients", "pause of each", "wan", "updates a second", "p50", "p99", "failed", "nearest round trip", "p50 within it and 25 ms")
+	p.text("Single updates to %s stores at one node of the primary region, each acknowledged once the standby of "+
+		"another region has it on disk; three regions of two nodes, `fsync` on, everything on this machine. "+
+		"For a client: half of its updates within one round trip to the nearest standby and %v.",
+		thousands(writeStores), quorumGrace)
+	p.head("clients", "pause of each", "wan", "updates a second", "p50", "p99", "failed", "nearest round trip",
+		"p50 within it and 25 ms")
 	for _, r := range b.quorum {
-		p.row(thousands(r.clients.clients), fmt.Sprint(r.clients.pause), fmt.Sprint(r.wan), thousands(int(r.load.rate())), millis(r.load.p50), millis(r.load.p99), fmt.Sprint(r.load.failed),
+		p.row(thousands(r.clients.clients), fmt.Sprint(r.clients.pause), fmt.Sprint(r.wan),
+			thousands(int(r.load.rate())), millis(r.load.p50), millis(r.load.p99), fmt.Sprint(r.load.failed),
 			fmt.Sprint(r.nearest), met(r.load.p50 <= r.nearest+quorumGrace))
 	}
 	p.line("")

@@ -32,7 +32,8 @@ func startRedis(ctx context.Context, b *bench) (_ engine, err error) {
 		return nil, err
 	}
 	socket := filepath.Join(dir, "redis.sock")
-	server, err := planet.StartRedisSingle(ctx, planet.RedisConfig{Dir: dir, Settings: map[string]string{"unixsocket": socket}})
+	server, err := planet.StartRedisSingle(ctx,
+		planet.RedisConfig{Dir: dir, Settings: map[string]string{"unixsocket": socket}})
 	if err != nil {
 		return nil, errors.Join(err, os.RemoveAll(dir))
 	}
@@ -64,8 +65,10 @@ func (e *redisEngine) ask(ctx context.Context, qs []question) ([][]answer, error
 	replies := make([]*redis.GeoSearchLocationCmd, len(qs))
 	_, err := e.client.Pipelined(ctx, func(p redis.Pipeliner) error {
 		for i, q := range qs {
-			replies[i] = p.GeoSearchLocation(ctx, redisKey, &redis.GeoSearchLocationQuery{WithDist: true, GeoSearchQuery: redis.GeoSearchQuery{
-				Latitude: q.at.Lat, Longitude: q.at.Lng, Radius: float64(q.within), RadiusUnit: "m", Sort: "ASC", Count: q.k}})
+			replies[i] = p.GeoSearchLocation(ctx, redisKey,
+				&redis.GeoSearchLocationQuery{WithDist: true, GeoSearchQuery: redis.GeoSearchQuery{
+					Latitude: q.at.Lat, Longitude: q.at.Lng, Radius: float64(q.within), RadiusUnit: "m",
+					Sort: "ASC", Count: q.k}})
 		}
 		return nil
 	})

@@ -65,7 +65,8 @@ func (b *bench) writeRun(w io.Writer) {
 	switch share := b.machine.disturbed(); {
 	case math.IsNaN(share):
 	case share > 0.05:
-		p.line("**The machine was busy: others used %.0f %% of its CPU time during the run. Do not keep these figures; run again when it is quiet.**", 100*share)
+		p.line("**The machine was busy: others used %.0f %% of its CPU time during the run. "+
+			"Do not keep these figures; run again when it is quiet.**", 100*share)
 	default:
 		p.line("Others used %.1f %% of its CPU time during the run.", 100*share)
 	}
@@ -92,17 +93,21 @@ func (b *bench) writeIndex(w io.Writer) {
 		p.row(append(row, fmt.Sprintf("%.2f s", s.build.Seconds()), fmt.Sprintf("%.1f", s.indexBytes))...)
 	}
 	p.line("")
-	p.line("Wrong answers, against brute force in order and distance: **%d of %s** (brute force took %s).", b.index.wrong, thousands(b.index.checked), b.index.bruteTook.Round(100*time.Millisecond))
+	p.line("Wrong answers, against brute force in order and distance: **%d of %s** (brute force took %s).",
+		b.index.wrong, thousands(b.index.checked), b.index.bruteTook.Round(100*time.Millisecond))
 	if b.index.firstFault != "" {
 		p.line("The first: %s.", b.index.firstFault)
 	}
 	p.line("")
-	p.text("Memory of the whole catalog with %s stores (index, ids, positions, what filters need, live queues; no names and addresses): **%.0f bytes a store**.",
+	p.text("Memory of the whole catalog with %s stores (index, ids, positions, what filters need, live queues; "+
+		"no names and addresses): **%.0f bytes a store**.",
 		thousands(b.stores), b.index.catalogBytes)
 	for _, s := range b.sized {
 		if s.stores == 1_000_000 {
-			p.text("Targets at a million: 5 km ≤ 3 µs median: %s; ≤ 64 bytes a store: %s; build ≤ 5 s: %s; 0 wrong of 10,000: %s.",
-				met(s.nearby[1].median <= 3*time.Microsecond), met(s.indexBytes <= 64), met(s.build <= 5*time.Second), met(b.index.wrong == 0 && b.index.checked >= 10_000))
+			p.text("Targets at a million: 5 km ≤ 3 µs median: %s; ≤ 64 bytes a store: %s; build ≤ 5 s: %s; "+
+				"0 wrong of 10,000: %s.",
+				met(s.nearby[1].median <= 3*time.Microsecond), met(s.indexBytes <= 64), met(s.build <= 5*time.Second),
+				met(b.index.wrong == 0 && b.index.checked >= 10_000))
 		}
 	}
 }
@@ -113,7 +118,8 @@ func (b *bench) writeEngines(w io.Writer) {
 	}
 	p := printer{w}
 	p.text("### Beside Redis and PostGIS")
-	p.text("CPU time of the server's process for one query, mean: nearest 5, the same %s stores and the same places, pipelined by 50 over one connection.", thousands(b.stores))
+	p.text("CPU time of the server's process for one query, mean: nearest 5, the same %s stores and the same places, "+
+		"pipelined by 50 over one connection.", thousands(b.stores))
 	head := []string{"engine"}
 	for _, d := range b.engines.within {
 		head = append(head, fmt.Sprintf("%.0f km", d/1000))
@@ -151,7 +157,8 @@ func (m *mistakes) remark() string {
 	if m.differ == 0 {
 		return fmt.Sprintf("all %s right; distances within %s", thousands(m.answers), length(m.worst))
 	}
-	s := fmt.Sprintf("%s of %s (%.1f %%) have other stores or another order", thousands(m.differ), thousands(m.answers), 100*float64(m.differ)/float64(m.answers))
+	s := fmt.Sprintf("%s of %s (%.1f %%) have other stores or another order",
+		thousands(m.differ), thousands(m.answers), 100*float64(m.differ)/float64(m.answers))
 	if m.worstRank > 0 {
 		s += fmt.Sprintf(", a rank off by up to %s", length(m.worstRank))
 	}
@@ -181,10 +188,13 @@ func (b *bench) writeUpdates(w io.Writer) {
 	}
 	p := printer{w}
 	p.text("### Reads while updating")
-	p.text("Nearest 5 within 5 km through the node's handler without a network, on all cores, in turns alone and while a feed applies store moves and as many queue updates (%s stores).", thousands(b.stores))
-	p.head("reads", "alone, a second and core", "while updating", "kept, median of pairs (least)", "applied a second", "cost of a change")
+	p.text("Nearest 5 within 5 km through the node's handler without a network, on all cores, in turns alone and "+
+		"while a feed applies store moves and as many queue updates (%s stores).", thousands(b.stores))
+	p.head("reads", "alone, a second and core", "while updating", "kept, median of pairs (least)", "applied a second",
+		"cost of a change")
 	for _, r := range b.updated.rows {
-		p.row(r.name, thousands(int(r.alone)), thousands(int(r.updated)), fmt.Sprintf("**%.2f** (%.2f)", r.kept, r.least),
+		p.row(r.name, thousands(int(r.alone)), thousands(int(r.updated)),
+			fmt.Sprintf("**%.2f** (%.2f)", r.kept, r.least),
 			fmt.Sprintf("%.0f moves, %.0f queues", r.written, r.written), micros(r.perWrite))
 	}
 	p.line("")
@@ -201,11 +211,14 @@ func (b *bench) writeHTTP(w io.Writer) {
 		p.text("Skipped: %s.", b.http.skipped)
 		return
 	}
-	p.text("%s stores, %d connections from %s, %s different queries, %d rounds of %v each in turns; CPU time is the server's, medians of the rounds.",
+	p.text("%s stores, %d connections from %s, %s different queries, %d rounds of %v each in turns; "+
+		"CPU time is the server's, medians of the rounds.",
 		thousands(b.stores), b.connections, b.http.generator, thousands(b.config.urls), b.rounds, b.turn)
-	p.head("query", "answer", "CPU a request: nearby", "canned", "ratio (least to greatest)", "requests/s: nearby", "canned", "ratio", "p50 / p99: nearby", "canned")
+	p.head("query", "answer", "CPU a request: nearby", "canned", "ratio (least to greatest)", "requests/s: nearby",
+		"canned", "ratio", "p50 / p99: nearby", "canned")
 	for _, r := range b.http.rows {
-		p.row(r.name, fmt.Sprintf("%s B", thousands(r.bytes)), micros(r.nearby.cpu), micros(r.canned.cpu), fmt.Sprintf("**%.2f** (%.2f–%.2f)", r.cpuRatio, r.least, r.worst),
+		p.row(r.name, fmt.Sprintf("%s B", thousands(r.bytes)), micros(r.nearby.cpu), micros(r.canned.cpu),
+			fmt.Sprintf("**%.2f** (%.2f–%.2f)", r.cpuRatio, r.least, r.worst),
 			thousands(int(r.nearby.rate)), thousands(int(r.canned.rate)), fmt.Sprintf("%.2f", r.rateRatio),
 			millis(r.nearby.p50)+" / "+millis(r.nearby.p99), millis(r.canned.p50)+" / "+millis(r.canned.p99))
 	}
@@ -214,9 +227,12 @@ func (b *bench) writeHTTP(w io.Writer) {
 	for _, r := range b.http.rows {
 		misses += r.misses
 	}
-	p.text("Misses of the details cache during the rounds: %s. Median answers; the canned server sends one of just that size. The stores of up to 2,000 answers of each of the first two kinds were compared with the index, and a difference would have ended the run.", thousands(misses))
+	p.text("Misses of the details cache during the rounds: %s. Median answers; the canned server sends one of just "+
+		"that size. The stores of up to 2,000 answers of each of the first two kinds were compared with the index, "+
+		"and a difference would have ended the run.", thousands(misses))
 	if b.stores >= 1_000_000 {
-		p.line("Target: nearest 5 costs at most 1.8 times the CPU of the canned answer: %s.", met(b.http.rows[0].cpuRatio <= 1.8))
+		p.line("Target: nearest 5 costs at most 1.8 times the CPU of the canned answer: %s.",
+			met(b.http.rows[0].cpuRatio <= 1.8))
 	}
 	p.line("")
 }

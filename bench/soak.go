@@ -168,7 +168,8 @@ func soakLive(ctx context.Context, p *planet.Planet, count func(string, int)) {
 			defer func() { _ = conn.Close() }()
 			defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
 			count("live connections", 1)
-			ask := fmt.Sprintf(`{"op":"subscribe","stores":["%s","%s"]}`, storeID(n%fewStores), storeID((n+7)%fewStores))
+			ask := fmt.Sprintf(`{"op":"subscribe","stores":["%s","%s"]}`,
+				storeID(n%fewStores), storeID((n+7)%fewStores))
 			if ws.WriteFrame(conn, ws.MaskFrame(ws.NewTextFrame([]byte(ask)))) != nil {
 				return
 			}
@@ -210,7 +211,8 @@ func sampleNode(ctx context.Context, n *planet.Node, at time.Duration) (s soakSa
 		return s, err
 	}
 	s.at = at
-	for name, into := range map[string]*float64{"go_memstats_heap_alloc_bytes": &s.live, "process_resident_memory_bytes": &s.resident, "go_goroutines": &s.goroutines, "process_open_fds": &s.opened} {
+	for name, into := range map[string]*float64{"go_memstats_heap_alloc_bytes": &s.live,
+		"process_resident_memory_bytes": &s.resident, "go_goroutines": &s.goroutines, "process_open_fds": &s.opened} {
 		if *into, err = metric(text, name); err != nil {
 			return s, err
 		}
@@ -239,18 +241,22 @@ func (b *bench) writeSoak(w io.Writer) {
 	}
 	p := printer{w}
 	p.text("### Soak")
-	p.line("Three regions with two nodes each for %v, with writes and reads all the time; %d live connections that come and go, %d stores imported and a tenth of them deleted every 20 s, the primary moved every two minutes, every third time by killing its region.", s.lasted.Round(time.Second), soakConnections, soakImport)
+	p.line("Three regions with two nodes each for %v, with writes and reads all the time; %d live connections that "+
+		"come and go, %d stores imported and a tenth of them deleted every 20 s, the primary moved every two minutes, "+
+		"every third time by killing its region.", s.lasted.Round(time.Second), soakConnections, soakImport)
 	var did []string
 	for what, n := range s.done {
 		did = append(did, thousands(n)+" "+what)
 	}
 	slices.Sort(did)
-	p.line("Done: %s. Of the writes %d were lost and %d done twice.", strings.Join(did, ", "), s.failures.lost, s.failures.twice)
+	p.line("Done: %s. Of the writes %d were lost and %d done twice.",
+		strings.Join(did, ", "), s.failures.lost, s.failures.twice)
 	if s.cut != "" {
 		p.line("**Cut short: %s**", firstWords(s.cut))
 	}
 	p.line("")
-	p.text("Each node's longest life: medians of its second and last fifth; the first one is its start. Live: the heap after a collection. Flat: the last is at most a tenth more, and 2 MiB or 20 goroutines.")
+	p.text("Each node's longest life: medians of its second and last fifth; the first one is its start. " +
+		"Live: the heap after a collection. Flat: the last is at most a tenth more, and 2 MiB or 20 goroutines.")
 	p.head("node", "life", "live", "resident", "goroutines", "open files", "")
 	for _, n := range s.nodes {
 		l := n.longest()
@@ -268,7 +274,8 @@ func (b *bench) writeSoak(w io.Writer) {
 		resident := cell(func(s soakSample) float64 { return s.resident }, 1<<20, 8<<20, "%.0f MiB")
 		goroutines := cell(func(s soakSample) float64 { return s.goroutines }, 1, 20, "%.0f")
 		opened := cell(func(s soakSample) float64 { return s.opened }, 1, 20, "%.0f")
-		p.row(n.name, (l[len(l)-1].at - l[0].at).Round(time.Second).String(), live, resident, goroutines, opened, met(flat))
+		p.row(n.name, (l[len(l)-1].at - l[0].at).Round(time.Second).String(), live, resident, goroutines,
+			opened, met(flat))
 	}
 	p.line("")
 }
@@ -278,7 +285,8 @@ func (s *soakResults) graph() string {
 	const width, height, left, top = 900, 220, 60, 30
 	colours := []string{"#1b6ca8", "#d1495b", "#2e8b57", "#c98a00", "#7a4fa3", "#5c6b73"}
 	var b strings.Builder
-	fmt.Fprintf(&b, `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 %d %d" font-family="sans-serif" font-size="12"><rect width="100%%" height="100%%" fill="#fff"/>`+"\n", width+left+140, 2*(height+top)+50)
+	fmt.Fprintf(&b, `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 %d %d" font-family="sans-serif" `+
+		`font-size="12"><rect width="100%%" height="100%%" fill="#fff"/>`+"\n", width+left+140, 2*(height+top)+50)
 	var last time.Duration
 	for _, n := range s.nodes {
 		for _, l := range n.lives {
@@ -302,23 +310,29 @@ func (s *soakResults) graph() string {
 				}
 			}
 		}
-		fmt.Fprintf(&b, `<text x="%d" y="%d">%s</text><text x="4" y="%d">%.0f</text><text x="4" y="%d">0</text><rect x="%d" y="%d" width="%d" height="%d" fill="none" stroke="#bbb"/>`+"\n", left, y0-6, panel.title, y0+10, most, y0+height, left, y0, width, height)
+		fmt.Fprintf(&b, `<text x="%d" y="%d">%s</text><text x="4" y="%d">%.0f</text><text x="4" y="%d">0</text><rect `+
+			`x="%d" y="%d" width="%d" height="%d" fill="none" stroke="#bbb"/>`+"\n", left, y0-6, panel.title, y0+10,
+			most, y0+height, left, y0, width, height)
 		for k, n := range s.nodes {
 			for _, l := range n.lives {
 				if len(l) == 0 {
 					continue
 				}
-				fmt.Fprintf(&b, `<polyline fill="none" stroke="%s" stroke-width="1.5" points="`, colours[k%len(colours)])
+				fmt.Fprintf(&b, `<polyline fill="none" stroke="%s" stroke-width="1.5" points="`,
+					colours[k%len(colours)])
 				for _, x := range l {
-					fmt.Fprintf(&b, "%.1f,%.1f ", left+float64(width)*x.at.Seconds()/max(1, last.Seconds()), float64(y0)+float64(height)*(1-panel.of(x)/most))
+					fmt.Fprintf(&b, "%.1f,%.1f ", left+float64(width)*x.at.Seconds()/max(1, last.Seconds()),
+						float64(y0)+float64(height)*(1-panel.of(x)/most))
 				}
 				b.WriteString(`"/>` + "\n")
 			}
 			if i == 0 {
-				fmt.Fprintf(&b, `<text x="%d" y="%d" fill="%s">%s</text>`+"\n", width+left+10, y0+16+k*18, colours[k%len(colours)], n.name)
+				fmt.Fprintf(&b, `<text x="%d" y="%d" fill="%s">%s</text>`+"\n", width+left+10, y0+16+k*18,
+					colours[k%len(colours)], n.name)
 			}
 		}
 	}
-	fmt.Fprintf(&b, `<text x="%d" y="%d">0</text><text x="%d" y="%d">%s</text></svg>`+"\n", left, 2*(height+top)+30, width+left-60, 2*(height+top)+30, last.Round(time.Second))
+	fmt.Fprintf(&b, `<text x="%d" y="%d">0</text><text x="%d" y="%d">%s</text></svg>`+"\n", left, 2*(height+top)+30,
+		width+left-60, 2*(height+top)+30, last.Round(time.Second))
 	return b.String()
 }

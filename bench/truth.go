@@ -162,6 +162,7 @@ func (l *ledger) best(visits []visit, at int) {
 			b.forward(v.at)
 		}
 		lengths := b.lengths()
-		v.told[at], v.told[at+1] = waitOf(lengths, l.shop.paceS), waitOf(lengths, cmp.Or(v.paceS, shortline.DefaultServiceS))
+		v.told[at], v.told[at+1] = waitOf(lengths, l.shop.paceS),
+			waitOf(lengths, cmp.Or(v.paceS, shortline.DefaultServiceS))
 	}
 }

@@ -29,7 +29,8 @@ const (
 
 func newBelief(s *townShop) *belief {
 	n := hiddenStates * s.room
-	b := &belief{shop: s, now: make([]float64, n), next: make([]float64, n), sum: make([]float64, n), joins: make([]float64, n)}
+	b := &belief{shop: s, now: make([]float64, n), next: make([]float64, n), sum: make([]float64, n),
+		joins: make([]float64, n)}
 	for h := range hiddenStates {
 		factor := dayLevels[h/rushStates].factor
 		if h%rushStates > 0 {
@@ -135,7 +136,8 @@ func (b *belief) event(come, serve, all float64) {
 		case rushPhases:
 			from, into = lo-rushPhases*room, begins
 		}
-		now, next, joins, before := b.now[lo:lo+b.top], b.next[lo:lo+b.top], b.joins[lo:lo+b.top], b.now[from:from+b.top]
+		now, next, joins, before := b.now[lo:lo+b.top], b.next[lo:lo+b.top], b.joins[lo:lo+b.top],
+			b.now[from:from+b.top]
 		joined := 0.0
 		for n, p := range now {
 			join := come * joins[n] * p

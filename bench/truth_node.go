@@ -37,14 +37,17 @@ func newTruthNode(t *town, ledgers []*ledger) (*truthNode, error) {
 		rows[i] = replication.Row{Store: s.store(), Rev: 1}
 		for k := range ledgers[i].queues {
 			q := &ledgers[i].queues[k]
-			n.news = append(n.news, shortline.Change{Kind: shortline.QueueSet, Rev: q.Rev, Subject: string(s.id), At: q.UpdatedAt, Queue: q})
+			n.news = append(n.news, shortline.Change{
+				Kind: shortline.QueueSet, Rev: q.Rev, Subject: string(s.id), At: q.UpdatedAt, Queue: q,
+			})
 		}
 	}
 	slices.SortStableFunc(n.news, func(a, b shortline.Change) int { return a.At.Compare(b.At) })
 	n.view.Load(rows)
 	n.view.Built()
 	catalog.Install(n.view)
-	server, err := edge.New(edge.Config{}, edge.Deps{Catalog: catalog, Feed: n, Writer: n, Details: n, Now: func() time.Time { return n.now }})
+	server, err := edge.New(edge.Config{},
+		edge.Deps{Catalog: catalog, Feed: n, Writer: n, Details: n, Now: func() time.Time { return n.now }})
 	if err != nil {
 		return nil, fmt.Errorf("a node for the town: %w", err)
 	}
@@ -58,7 +61,8 @@ func place(x, y float64) geo.Point { return offset(geo.Point{}, y, x) }
 // store is what a node knows of a shop. Its tag is how it reports.
 func (s *townShop) store() shortline.Store {
 	p := place(s.x, s.y)
-	return shortline.Store{ID: s.id, Name: s.kind.name, Lat: p.Lat, Lng: p.Lng, Timezone: "UTC", Hours: s.text, ServiceS: s.givenS, Tags: []string{s.habit.tag()}}
+	return shortline.Store{ID: s.id, Name: s.kind.name, Lat: p.Lat, Lng: p.Lng, Timezone: "UTC", Hours: s.text,
+		ServiceS: s.givenS, Tags: []string{s.habit.tag()}}
 }
 
 func (h reporting) tag() string { return fmt.Sprintf("reports-%d", h) }
@@ -89,7 +93,11 @@ func (n *truthNode) until(at float64) {
 		for i, s := range n.town.shops {
 			if h, ok := insight.NewHabit(n.ledgers[i].rollups, time.UTC, n.now); ok {
 				notes := &shortline.LineNotes{Usual: h[:], UsualAt: n.now}
-				n.view.Apply([]shortline.Change{{Kind: shortline.QueueSet, Subject: string(s.id), At: n.now, Queue: new(shortline.Queue), Notes: notes}})
+				n.view.Apply(
+					[]shortline.Change{
+						{Kind: shortline.QueueSet, Subject: string(s.id), At: n.now,
+							Queue: new(shortline.Queue), Notes: notes},
+					})
 			}
 		}
 	}
@@ -99,7 +107,8 @@ func (n *truthNode) until(at float64) {
 func (n *truthNode) answer(a *asker, contender int) error {
 	n.until(a.at)
 	at := place(a.x, a.y)
-	query := fmt.Sprintf("http://127.0.0.1/v1/nearby?lat=%.9f&lng=%.9f&radius=%.3f&limit=%d&sort=wait&fields=id,queue", at.Lat, at.Lng, a.radius, mostNear)
+	query := fmt.Sprintf("http://127.0.0.1/v1/nearby?lat=%.9f&lng=%.9f&radius=%.3f&limit=%d&sort=wait&fields=id,queue",
+		at.Lat, at.Lng, a.radius, mostNear)
 	if a.among < reportings {
 		query += "&tag=" + a.among.tag()
 	}

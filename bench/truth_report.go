@@ -11,7 +11,8 @@ import (
 var truthAges = [...]struct {
 	name string
 	most float64
-}{{"0–5 min", 300}, {"5–15 min", 900}, {"15–60 min", 3600}, {"1–3 h", 3 * 3600}, {"3–12 h", 12 * 3600}, {"older", math.Inf(1)}}
+}{{"0–5 min", 300}, {"5–15 min", 900}, {"15–60 min", 3600}, {"1–3 h", 3 * 3600}, {"3–12 h", 12 * 3600},
+	{"older", math.Inf(1)}}
 
 // gaps are between what people are told of the wait in open shops and what it is.
 type gaps struct {
@@ -44,13 +45,18 @@ func (g *gaps) cells() []string {
 }
 
 func newTruthResults(size truthSize, all []contender) *truthResults {
-	t := &truthResults{truthSize: size, contenders: append(slices.Clip(all), contender{name: nodeAnswer}, contender{name: bestPossible}, contender{name: bestPaced})}
+	t := &truthResults{
+		truthSize: size, contenders: append(slices.Clip(all), contender{name: nodeAnswer},
+			contender{name: bestPossible}, contender{name: bestPaced}),
+	}
 	last := math.Inf(1)
-	t.rules = []rule{{"the last report, however old", 0, false, last}, {lastOpen, 0, true, last}, {"the nearest open shop", byDistance, true, 0}}
+	t.rules = []rule{{"the last report, however old", 0, false, last}, {lastOpen, 0, true, last},
+		{"the nearest open shop", byDistance, true, 0}}
 	for i, c := range all[1:] {
 		t.rules = append(t.rules, rule{c.name, i + 1, true, last})
 	}
-	t.rules = append(t.rules, rule{nodeAnswer, byNode, false, 0}, rule{bestPossible, len(all) + 1, true, meanWaitS}, rule{bestPaced, len(all) + 2, true, math.Inf(1)})
+	t.rules = append(t.rules, rule{nodeAnswer, byNode, false, 0}, rule{bestPossible, len(all) + 1, true, meanWaitS},
+		rule{bestPaced, len(all) + 2, true, math.Inf(1)})
 	for i := range t.regrets {
 		t.regrets[i] = make([]regrets, len(t.rules))
 	}
@@ -107,7 +113,8 @@ func (b *bench) writeTruth(w io.Writer) {
 	t, p := b.truth, printer{w}
 	p.line("### Where the line is shortest")
 	p.line("")
-	p.line(`%d towns of %d shops of which every event is simulated (`+"`go run ./bench -parts truth`"+`). After %d weeks %s people ask within a week, each with %d to %d shops
+	p.line(`%d towns of %d shops of which every event is simulated (`+"`go run ./bench -parts truth`"+
+		`). After %d weeks %s people ask within a week, each with %d to %d shops
 within the radius, one of them open at least, and go where they are sent. Regret is the minutes that they wait longer than at the best open shop there. Who is
 sent to a closed one waits until it opens, at most %.0f minutes.`,
 		t.towns, t.shops, t.weeks-1, thousands(t.regrets[reportings][0].asked), leastNear, mostNear, mostClosedS/60)
@@ -117,7 +124,8 @@ sent to a closed one waits until it opens, at most %.0f minutes.`,
 	p.line("The same where all shops within the radius report alike:")
 	p.line("")
 	t.writeAlike(p)
-	p.line("The wait that is told of open shops: how often its range holds the true one (how often that is shorter, longer), the mean error and the bias in minutes.")
+	p.line("The wait that is told of open shops: how often its range holds the true one (how often that is shorter, " +
+		"longer), the mean error and the bias in minutes.")
 	p.line("")
 	names := make([]string, len(truthAges))
 	for i, a := range truthAges {
@@ -136,8 +144,11 @@ func (t *truthResults) writeAims(p printer) {
 		share := g[node].held()
 		return share < 0.75 || share > 0.85
 	})
-	p.line("Aims of the node: at most half the regret of the last report: %s, of open shops: %s; within 15 %% of the best: %s, of the best that is told no more than a node: %s; nobody sent to a closed shop: %s; the range holds 75 to 85 %% at every age: %s.",
-		met(answer <= last/2), met(answer <= open/2), met(answer <= 1.15*best), met(answer <= 1.15*t.minutes(reportings, bestPaced)), met(t.regrets[reportings][i].closed == 0), met(held))
+	p.line("Aims of the node: at most half the regret of the last report: %s, of open shops: %s; "+
+		"within 15 %% of the best: %s, of the best that is told no more than a node: %s; nobody sent to a closed "+
+		"shop: %s; the range holds 75 to 85 %% at every age: %s.",
+		met(answer <= last/2), met(answer <= open/2), met(answer <= 1.15*best),
+		met(answer <= 1.15*t.minutes(reportings, bestPaced)), met(t.regrets[reportings][i].closed == 0), met(held))
 	p.line("")
 }
 
@@ -149,12 +160,15 @@ func reportingNames() (names []string) {
 }
 
 func (t *truthResults) writeRegrets(p printer) {
-	p.head("sent by", "regret, minutes", "beside the last report's", "… and of open shops", "beside the best", "sent to closed shops")
-	last, open, best := t.regrets[reportings][0].minutes(), t.minutes(reportings, lastOpen), t.minutes(reportings, bestPossible)
+	p.head("sent by", "regret, minutes", "beside the last report's", "… and of open shops", "beside the best",
+		"sent to closed shops")
+	last, open, best := t.regrets[reportings][0].minutes(), t.minutes(reportings, lastOpen),
+		t.minutes(reportings, bestPossible)
 	for i, r := range t.rules {
 		all := &t.regrets[reportings][i]
 		mean := all.minutes()
-		p.row(r.name, fmt.Sprintf("**%.2f**", mean), fmt.Sprintf("%.2f", mean/last), fmt.Sprintf("%.2f", mean/open), fmt.Sprintf("%.2f", mean/best),
+		p.row(r.name, fmt.Sprintf("**%.2f**", mean), fmt.Sprintf("%.2f", mean/last), fmt.Sprintf("%.2f", mean/open),
+			fmt.Sprintf("%.2f", mean/best),
 			fmt.Sprintf("%.1f %%", 100*float64(all.closed)/float64(all.asked)))
 	}
 	p.line("")

@@ -158,7 +158,8 @@ func (t *town) keep(i int) (*ledger, error) {
 	}
 	add := func(hour time.Time, sums replication.Sums) {
 		l.rollups = append(l.rollups, shortline.Rollup{
-			Hour: hour, Samples: int(sums.Samples), Sum: sums.Sum, SumSq: sums.SumSq, Min: int(sums.Min), Max: int(sums.Max),
+			Hour: hour, Samples: int(sums.Samples), Sum: sums.Sum, SumSq: sums.SumSq, Min: int(sums.Min),
+			Max: int(sums.Max),
 		})
 	}
 	for id, sums := range rollups {
@@ -173,7 +174,9 @@ func (t *town) keep(i int) (*ledger, error) {
 
 // report is the newest that a node knows at a time; nil where there is none.
 func (l *ledger) report(at time.Time) *shortline.Queue {
-	i, found := slices.BinarySearchFunc(l.queues, at, func(q shortline.Queue, at time.Time) int { return cmp.Compare(q.UpdatedAt.UnixMilli(), at.UnixMilli()) })
+	i, found := slices.BinarySearchFunc(l.queues, at, func(q shortline.Queue, at time.Time) int {
+		return cmp.Compare(q.UpdatedAt.UnixMilli(), at.UnixMilli())
+	})
 	if found {
 		i++
 	}

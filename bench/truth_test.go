@@ -73,8 +73,10 @@ func believed(shop, taken *townShop) string {
 	mean := off / days
 	doubt := math.Sqrt((square/days - mean*mean) / days)
 	// Four standard errors.
-	if share := 4 * math.Sqrt(0.09*days); math.Abs(mean) > 4*doubt || math.Abs(float64(below)-0.1*days) > share || math.Abs(float64(above)-0.1*days) > share {
-		return fmt.Sprintf("%.1f ± %.1f s too long; %d waits of %d below the 10 %% quantile, %d above the 90 %% quantile", mean, doubt, below, days, above)
+	if share := 4 * math.Sqrt(0.09*days); math.Abs(mean) > 4*doubt || math.Abs(float64(below)-0.1*days) > share ||
+		math.Abs(float64(above)-0.1*days) > share {
+		return fmt.Sprintf("%.1f ± %.1f s too long; %d waits of %d below the 10 %% quantile, "+
+			"%d above the 90 %% quantile", mean, doubt, below, days, above)
 	}
 	return ""
 }
@@ -82,12 +84,15 @@ func believed(shop, taken *townShop) string {
 // TestTruth lets a small town say that a node sends people to better shops than the last report does, and nobody to better ones than the best.
 func TestTruth(t *testing.T) {
 	b := &bench{log: io.Discard, began: time.Now()}
-	res, err := b.compareTruth(context.Background(), truthSize{towns: 1, shops: 100, weeks: 3, asked: 2000}, contenders())
+	res, err := b.compareTruth(context.Background(), truthSize{towns: 1, shops: 100, weeks: 3, asked: 2000},
+		contenders())
 	if err != nil {
 		t.Fatal(err)
 	}
-	last, node, best := res.minutes(reportings, lastOpen), res.minutes(reportings, nodeAnswer), res.minutes(reportings, bestPossible)
+	last, node, best := res.minutes(reportings, lastOpen), res.minutes(reportings, nodeAnswer),
+		res.minutes(reportings, bestPossible)
 	if best > node || node >= last {
-		t.Errorf("people wait %.2f minutes longer than they had to at best, %.2f if a node sends them, %.2f by the last report", best, node, last)
+		t.Errorf("people wait %.2f minutes longer than they had to at best, %.2f if a node sends them, "+
+			"%.2f by the last report", best, node, last)
 	}
 }

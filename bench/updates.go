@@ -44,7 +44,9 @@ func (b *bench) measureUpdates(ctx context.Context) error {
 		return err
 	}
 	w := &writer{data: b.data, view: view, source: source}
-	for _, kind := range []struct{ name, fields string }{{"ids only (the search and little else)", "&fields=id"}, {"whole answers", ""}} {
+	for _, kind := range []struct{ name, fields string }{
+		{"ids only (the search and little else)", "&fields=id"}, {"whole answers", ""},
+	} {
 		requests, err := b.requests(kind.fields)
 		if err != nil {
 			return err
@@ -55,7 +57,8 @@ func (b *bench) measureUpdates(ctx context.Context) error {
 		}
 		r.name = kind.name
 		b.updated.rows = append(b.updated.rows, r)
-		b.say("reads while updating, %s: %.0f/s alone, %.0f/s updated, kept %.2f (least %.2f)", r.name, r.alone, r.updated, r.kept, r.least)
+		b.say("reads while updating, %s: %.0f/s alone, %.0f/s updated, kept %.2f (least %.2f)",
+			r.name, r.alone, r.updated, r.kept, r.least)
 	}
 	return nil
 }
@@ -77,7 +80,9 @@ func path(at geo.Point, rest string) string {
 	return fmt.Sprintf("/v1/nearby?lat=%.6f&lng=%.6f&%s", at.Lat, at.Lng, rest)
 }
 
-func (b *bench) readWhileUpdating(ctx context.Context, h http.Handler, requests []*http.Request, w *writer) (updateResult, error) {
+func (b *bench) readWhileUpdating(
+	ctx context.Context, h http.Handler, requests []*http.Request, w *writer,
+) (updateResult, error) {
 	var r updateResult
 	readFor(h, requests, b.updateTurn, nil) // warm
 	var ratios, alone, updated []float64
@@ -133,7 +138,8 @@ func (w *writer) upTo(elapsed time.Duration, perSecond int) {
 		w.queueRev++
 		w.changes = append(w.changes,
 			shortline.Change{Kind: shortline.StorePut, Rev: rev, Subject: string(store.ID), At: now, Store: &store},
-			shortline.Change{Kind: shortline.QueueSet, Rev: w.queueRev + 1, Subject: string(storeID(r.IntN(len(w.data.points)))), At: now,
+			shortline.Change{Kind: shortline.QueueSet, Rev: w.queueRev + 1,
+				Subject: string(storeID(r.IntN(len(w.data.points)))), At: now,
 				Queue: &shortline.Queue{Length: r.IntN(20), UpdatedAt: now, Rev: w.queueRev + 1}})
 	}
 	if len(w.changes) > 0 {

@@ -46,7 +46,8 @@ var writeRivals = [...]struct{ clients int }{{1}, {8}, {64}}
 var writeLoads = [...]struct {
 	name             string
 	clients, updates int
-}{{"64 clients, one update a request", 64, 1}, {"1,000 clients, one update a request", 1000, 1}, {"16 clients, 500 updates a request", 16, 500}}
+}{{"64 clients, one update a request", 64, 1}, {"1,000 clients, one update a request", 1000, 1},
+	{"16 clients, 500 updates a request", 16, 500}}
 
 // rivalSchema and rivalScript are what pgbench works on: copies of the rows that a report writes, with their hour of the week. It looks up no
 // epoch, keeps no idempotency and knows no tombstones.
@@ -132,7 +133,8 @@ func (b *bench) measureWrites(ctx context.Context) (err error) {
 				}
 				r.canned[i] = nothing.rate()
 			}
-			b.say("writes: %s: %.0f updates a second, p99 %s, %d failed", l.name, r.nodes[i].rate()*float64(l.updates), r.nodes[i].p99, r.nodes[i].failed)
+			b.say("writes: %s: %.0f updates a second, p99 %s, %d failed",
+				l.name, r.nodes[i].rate()*float64(l.updates), r.nodes[i].p99, r.nodes[i].failed)
 		}
 		b.writes.rounds = append(b.writes.rounds, r)
 	}
@@ -155,19 +157,22 @@ func (r *writesRig) start(ctx context.Context, b *bench) (err error) {
 		return err
 	}
 	b.say("writes: starting PostgreSQL with fsync on, and a node")
-	r.database, err = planet.StartPostgres(ctx, planet.PostgresConfig{Name: "writes", Roles: []string{"shortline"}, Settings: map[string]string{
-		"shared_buffers": "256MB", "max_wal_size": "4GB", "checkpoint_timeout": "15min"}})
+	r.database, err = planet.StartPostgres(ctx,
+		planet.PostgresConfig{Name: "writes", Roles: []string{"shortline"}, Settings: map[string]string{
+			"shared_buffers": "256MB", "max_wal_size": "4GB", "checkpoint_timeout": "15min"}})
 	if err != nil {
 		return err
 	}
 	if err := r.database.Exec(ctx, "postgres", "CREATE DATABASE shortline OWNER shortline"); err != nil {
 		return err
 	}
-	if err := os.WriteFile(filepath.Join(r.dir, "rival.sql"), []byte(fmt.Sprintf(rivalScript, writeStores-1)), 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(r.dir, "rival.sql"), []byte(fmt.Sprintf(rivalScript, writeStores-1)),
+		0o600); err != nil {
 		return err
 	}
 	data := filepath.Join(r.dir, "data")
-	cmd := exec.Command(program, "serve", "--data", data, "--listen", "127.0.0.1:0", "--admin-listen", "127.0.0.1:0", "--local-snapshot=false")
+	cmd := exec.Command(program, "serve", "--data", data, "--listen", "127.0.0.1:0", "--admin-listen", "127.0.0.1:0",
+		"--local-snapshot=false")
 	cmd.Env = append(os.Environ(), "SHORTLINE_POSTGRES="+r.database.DSN("shortline", "shortline"))
 	var words []string
 	if r.node, words, err = serveProgram(ctx, cmd); err != nil {
@@ -199,7 +204,8 @@ func (r *writesRig) start(ctx context.Context, b *bench) (err error) {
 }
 
 // cannedReport is as long as the answer to a report of a queue.
-const cannedReport = `{"id":"w1234","length":12,"wait_s":540,"wait_high_s":900,"updated_at":"2026-12-21T12:00:00.123Z","age_s":0,"applied":true,"clamped":false}`
+const cannedReport = `{"id":"w1234","length":12,"wait_s":540,"wait_high_s":900,` +
+	`"updated_at":"2026-12-21T12:00:00.123Z","age_s":0,"applied":true,"clamped":false}`
 
 // writeStore is one of those that are written.
 func writeStore(i int) shortline.Store {
@@ -215,7 +221,8 @@ func (r *writesRig) rival(ctx context.Context, clients int, d time.Duration) (fl
 	defer func() { _ = syscall.Kill(r.node.PID, syscall.SIGCONT) }()
 	conn := strings.Replace(r.database.DSN("shortline", "shortline"), "postgres://", "postgresql://", 1)
 	seconds := int((d + time.Second - 1) / time.Second)
-	cmd := exec.CommandContext(ctx, r.pgbench, "-n", "-M", "prepared", "-c", fmt.Sprint(clients), "-j", fmt.Sprint(min(clients, 2)),
+	cmd := exec.CommandContext(ctx, r.pgbench, "-n", "-M", "prepared", "-c", fmt.Sprint(clients),
+		"-j", fmt.Sprint(min(clients, 2)),
 		"-T", fmt.Sprint(seconds), "-f", filepath.Join(r.dir, "rival.sql"), conn)
 	out, err := cmd.CombinedOutput()
 	if err != nil {
@@ -230,7 +237,9 @@ func (r *writesRig) rival(ctx context.Context, clients int, d time.Duration) (fl
 }
 
 // writeLoad writes through the API for a while. Between an answer and the client's next request there is a pause of that length in the mean.
-func writeLoad(ctx context.Context, api, key string, clients, updates int, pause, d time.Duration, seed int) (load, error) {
+func writeLoad(
+	ctx context.Context, api, key string, clients, updates int, pause, d time.Duration, seed int,
+) (load, error) {
 	return runWrk(ctx, writeScript, clients, d, api,
 		key, fmt.Sprint(updates), fmt.Sprint(writeStores), fmt.Sprint(seed), fmt.Sprint(pause.Milliseconds()))
 }
@@ -249,7 +258,8 @@ func (r *writesRig) verify(ctx context.Context) error {
 		}
 		var q struct{ Length json.Number }
 		if err := json.Unmarshal(text, &q); err != nil || q.Length.String() != row[1] {
-			return fmt.Errorf("the queue of %s is %s in the database and %s by the node's account (%v)", row[0], row[1], q.Length, err)
+			return fmt.Errorf("the queue of %s is %s in the database and %s by the node's account (%v)",
+				row[0], row[1], q.Length, err)
 		}
 	}
 	return nil
@@ -278,8 +288,10 @@ func (b *bench) writeWrites(w io.Writer) {
 		return
 	}
 	p.text("### Writes")
-	p.text("Queue updates a second to %s stores at random, PostgreSQL with `fsync=on` and no standby, generator, node and server on this machine. "+
-		"Beside it pgbench (prepared, one statement a transaction): an upsert of the queue's row and the insert of a change. Median of %d rounds (least to most).", thousands(writeStores), len(b.writes.rounds))
+	p.text("Queue updates a second to %s stores at random, PostgreSQL with `fsync=on` and no standby, generator, "+
+		"node and server on this machine. "+
+		"Beside it pgbench (prepared, one statement a transaction): an upsert of the queue's row and the insert of a "+
+		"change. Median of %d rounds (least to most).", thousands(writeStores), len(b.writes.rounds))
 	p.head("who", "updates a second", "p50", "p99", "failed", "CPU of the node an update")
 	for i, rival := range writeRivals {
 		var rates []float64
@@ -297,7 +309,8 @@ func (b *bench) writeWrites(w io.Writer) {
 			cpu = append(cpu, float64(r.cpu[i].Nanoseconds())/1000)
 			failed += r.nodes[i].failed
 		}
-		p.row(l.name, spread(rates), fmt.Sprintf("%.1f ms", median(p50)), fmt.Sprintf("%.1f ms", median(p99)), fmt.Sprint(failed), fmt.Sprintf("%.0f µs", median(cpu)))
+		p.row(l.name, spread(rates), fmt.Sprintf("%.1f ms", median(p50)), fmt.Sprintf("%.1f ms", median(p99)),
+			fmt.Sprint(failed), fmt.Sprintf("%.0f µs", median(cpu)))
 	}
 	for i, l := range writeLoads {
 		var rates []float64
@@ -339,14 +352,18 @@ func (b *bench) writeWriteTargets(p printer) {
 		for _, r := range b.writes.rounds {
 			rates = append(rates, r.nodes[i].rate()*float64(l.updates))
 		}
-		p.row(append(row, met(median(one) >= 5), fmt.Sprintf("%s: %s", thousands(int(writeAims[i])), met(median(rates) >= writeAims[i])))...)
+		p.row(append(row, met(median(one) >= 5),
+			fmt.Sprintf("%s: %s", thousands(int(writeAims[i])), met(median(rates) >= writeAims[i])))...)
 	}
 	p.line("")
-	p.text("The target, 5 times single-row upserts, is held against pgbench on one connection: a program that upserts each row as it comes and waits for it. "+
-		"With more connections PostgreSQL makes one flush for many commits, as the node does, and pgbench speaks no HTTP, keeps no idempotency or epochs, and shows nothing to readers; "+
+	p.text("The target, 5 times single-row upserts, is held against pgbench on one connection: a program that upserts "+
+		"each row as it comes and waits for it. "+
+		"With more connections PostgreSQL makes one flush for many commits, as the node does, and pgbench speaks no "+
+		"HTTP, keeps no idempotency or epochs, and shows nothing to readers; "+
 		"those columns tell what all that costs on %d cores which generator, node and server share.", runtime.NumCPU())
 }
 
 func spread(v []float64) string {
-	return fmt.Sprintf("%s (%s to %s)", thousands(int(median(v))), thousands(int(slices.Min(v))), thousands(int(slices.Max(v))))
+	return fmt.Sprintf("%s (%s to %s)",
+		thousands(int(median(v))), thousands(int(slices.Min(v))), thousands(int(slices.Max(v))))
 }

@@ -50,7 +50,8 @@ func (r *writesRig) slowFlushes(ctx context.Context, b *bench) (err error) {
 		return err
 	}
 	for _, delay := range flushDelays {
-		for _, sql := range []string{fmt.Sprintf("ALTER SYSTEM SET commit_delay = %d", delay.Microseconds()), "ALTER SYSTEM SET commit_siblings = 0", "SELECT pg_reload_conf()"} {
+		for _, sql := range []string{fmt.Sprintf("ALTER SYSTEM SET commit_delay = %d", delay.Microseconds()),
+			"ALTER SYSTEM SET commit_siblings = 0", "SELECT pg_reload_conf()"} {
 			if err := r.database.Exec(ctx, "postgres", sql); err != nil {
 				return err
 			}
@@ -66,14 +67,16 @@ func (r *writesRig) slowFlushes(ctx context.Context, b *bench) (err error) {
 			}
 			round.nodes[i] = l.rate()
 		}
-		b.say("writes: with flushes that take %s longer: pgbench %.0f, %.0f and %.0f updates a second", delay, round.rival, round.nodes[0], round.nodes[1])
+		b.say("writes: with flushes that take %s longer: pgbench %.0f, %.0f and %.0f updates a second",
+			delay, round.rival, round.nodes[0], round.nodes[1])
 		b.writes.flushes = append(b.writes.flushes, round)
 	}
 	return nil
 }
 
 func (b *bench) writeFlushes(p printer) {
-	p.text("By what a flush of the log takes, of which the disk needs %.2f ms here (`commit_delay`, one round each):", b.writes.flush.Seconds()*1000)
+	p.text("By what a flush of the log takes, of which the disk needs %.2f ms here (`commit_delay`, one round each):",
+		b.writes.flush.Seconds()*1000)
 	head := []string{"a flush takes", "pgbench, 1 connection"}
 	for _, l := range writeLoads[:singleLoads] {
 		head = append(head, l.name, "times pgbench's rate")

@@ -46,7 +46,8 @@ func (s *Server) bearer(r *http.Request) (*shortline.Key, error) {
 		return nil, unauthorized("this API key is not known here; list the keys with: shortline keys list")
 	}
 	if key.Ended(s.now()) {
-		return nil, unauthorized("this API key has expired; make another with: shortline keys create, or next time in good time with: shortline keys rotate")
+		return nil, unauthorized("this API key has expired; make another with: shortline keys create, " +
+			"or next time in good time with: shortline keys rotate")
 	}
 	s.uses.note(key, s.now())
 	return key, nil
@@ -61,9 +62,14 @@ func (s *Server) allow(r *http.Request, scope shortline.Scope) (*shortline.Key, 
 	case err != nil:
 		return nil, err
 	case key == nil:
-		return nil, unauthorized(fmt.Sprintf("this needs an API key with the scope %s; send the header Authorization: Bearer KEY", scope))
+		return nil,
+			unauthorized(
+				fmt.Sprintf("this needs an API key with the scope %s; send the header Authorization: Bearer KEY",
+					scope))
 	case !key.Allows(scope):
-		return nil, &apiError{kind: kindForbidden, detail: fmt.Sprintf("the API key %s does not have the scope %s", key.ID, scope)}
+		return nil, &apiError{
+			kind: kindForbidden, detail: fmt.Sprintf("the API key %s does not have the scope %s", key.ID, scope),
+		}
 	}
 	return key, nil
 }
@@ -108,7 +114,8 @@ func allowQueue(key *shortline.Key, id shortline.StoreID) error {
 	if key.AllowsQueue(id) {
 		return nil
 	}
-	return &apiError{kind: kindForbidden, detail: fmt.Sprintf("the API key %s may report the queues of some stores, but not of %s", key.ID, id)}
+	return &apiError{kind: kindForbidden,
+		detail: fmt.Sprintf("the API key %s may report the queues of some stores, but not of %s", key.ID, id)}
 }
 
 // require is the middleware that lets only requests with the scope pass.
@@ -160,7 +167,8 @@ func servesConsole(path string) bool {
 	case "/", "/app-worker.js", "/app.webmanifest", "/shortline.js", "/docs", "/docs.js", "/openapi.json", "/healthz":
 		return true
 	}
-	return strings.HasPrefix(path, "/assets/") || strings.HasPrefix(path, "/streets/") || strings.HasPrefix(path, "/v1/")
+	return strings.HasPrefix(path, "/assets/") || strings.HasPrefix(path, "/streets/") ||
+		strings.HasPrefix(path, "/v1/")
 }
 
 func (s *Server) guardAdmin(r *http.Request, loopback bool) error {
@@ -173,12 +181,15 @@ func (s *Server) guardAdmin(r *http.Request, loopback bool) error {
 		return err
 	}
 	if !isLoopbackHost(r.Host) {
-		return &apiError{kind: kindForbidden, detail: fmt.Sprintf("the admin port answers only to its own address, not to the host %q", clip(r.Host))}
+		return &apiError{kind: kindForbidden,
+			detail: fmt.Sprintf("the admin port answers only to its own address, not to the host %q", clip(r.Host))}
 	}
 	if origin := r.Header.Get("Origin"); origin != "" {
 		_, host, _ := strings.Cut(origin, "://")
 		if !isLoopbackHost(host) {
-			return &apiError{kind: kindForbidden, detail: fmt.Sprintf("the admin port does not answer pages of %q", clip(origin))}
+			return &apiError{
+				kind: kindForbidden, detail: fmt.Sprintf("the admin port does not answer pages of %q", clip(origin)),
+			}
 		}
 	}
 	if r.ContentLength != 0 && mediaType(r) != "application/json" {

@@ -73,7 +73,8 @@ func (s *Server) adminPort(e *echo.Echo, gatherer prometheus.Gatherer) {
 			notes[name] = note()
 		}
 		if !ready {
-			return s.answer(c, http.StatusServiceUnavailable, "", Health{Status: "not ready", Checks: checks, Notes: notes})
+			return s.answer(c, http.StatusServiceUnavailable,
+				"", Health{Status: "not ready", Checks: checks, Notes: notes})
 		}
 		return s.answer(c, http.StatusOK, "", Health{Status: "ok", Checks: checks, Notes: notes})
 	})

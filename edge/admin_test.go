@@ -41,8 +41,10 @@ func TestAdminPort(t *testing.T) {
 			`shortline_http_requests_total{code="404",method="GET",route="none"} 1`,
 			`shortline_http_requests_total{code="405",method="other",route="`,
 			`shortline_http_request_seconds_count{method="GET",route="/v1/nearby"} 2`,
-			"shortline_http_requests_in_flight 1", "shortline_stores 1", "shortline_queues 1", "shortline_index_bytes ", "shortline_store_commit_seconds_count 2",
-			"shortline_store_details_seconds_count 1", "shortline_feed_lag_seconds ", "shortline_nearby_degraded_total 0",
+			"shortline_http_requests_in_flight 1", "shortline_stores 1", "shortline_queues 1", "shortline_index_bytes ",
+			"shortline_store_commit_seconds_count 2",
+			"shortline_store_details_seconds_count 1", "shortline_feed_lag_seconds ",
+			"shortline_nearby_degraded_total 0",
 		} {
 			if !strings.Contains(text, want) {
 				t.Errorf("there is no %s", want)
@@ -55,7 +57,8 @@ func TestAdminPort(t *testing.T) {
 		}
 	})
 	t.Run("pprof", func(t *testing.T) {
-		for _, path := range []string{"/debug/pprof/", "/debug/pprof/cmdline", "/debug/pprof/heap", "/debug/pprof/goroutine?debug=1", "/debug/pprof/symbol"} {
+		for _, path := range []string{"/debug/pprof/", "/debug/pprof/cmdline", "/debug/pprof/heap",
+			"/debug/pprof/goroutine?debug=1", "/debug/pprof/symbol"} {
 			n.get(t, n.admin+path).want(t, 200)
 		}
 	})
@@ -94,17 +97,20 @@ func TestAdminGuard(t *testing.T) {
 		{"localhost without port", "GET", "/admin/v1/keys", "", []string{"Host: LOCALHOST"}, 200},
 		{"IPv6", "GET", "/admin/v1/keys", "", []string{"Host: [::1]:" + port}, 200},
 		{"a foreign host", "GET", "/admin/v1/keys", "", []string{"Host: evil.example"}, 403},
-		{"a host that resolves here", "GET", "/admin/v1/keys", "", []string{"Host: localhost.evil.example:" + port}, 403},
+		{"a host that resolves here", "GET", "/admin/v1/keys", "", []string{"Host: localhost.evil.example:" + port},
+			403},
 		{"a foreign address", "GET", "/metrics", "", []string{"Host: 192.0.2.1"}, 403},
 		{"a foreign host with a key", "GET", "/admin/v1/keys", "", []string{"Host: evil.example", bearer(n.key)}, 403},
 		{"its own origin", "POST", "/admin/v1/keys", body, []string{"Origin: http://127.0.0.1:" + port}, 201},
 		{"a foreign origin", "GET", "/admin/v1/keys", "", []string{"Origin: https://evil.example"}, 403},
 		{"a foreign origin writes", "POST", "/admin/v1/keys", body, []string{"Origin: https://evil.example"}, 403},
-		{"a foreign origin that begins like ours", "POST", "/admin/v1/keys", body, []string{"Origin: http://localhost.evil.example"}, 403},
+		{"a foreign origin that begins like ours", "POST", "/admin/v1/keys", body,
+			[]string{"Origin: http://localhost.evil.example"}, 403},
 		{"an opaque origin", "POST", "/admin/v1/keys", body, []string{"Origin: null"}, 403},
 		{"a form", "POST", "/admin/v1/keys", body, []string{"Content-Type: text/plain"}, 415},
 		{"no type", "POST", "/admin/v1/keys", body, []string{"Content-Type: "}, 415},
-		{"a type with a parameter", "POST", "/admin/v1/keys", body, []string{"Content-Type: Application/JSON; charset=utf-8"}, 201},
+		{"a type with a parameter", "POST", "/admin/v1/keys", body,
+			[]string{"Content-Type: Application/JSON; charset=utf-8"}, 201},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			rep := n.do(t, c.method, n.admin+c.path, c.body, c.headers...).want(t, c.status)
@@ -122,7 +128,8 @@ func TestAdminOffLoopback(t *testing.T) {
 	}
 	_, reader := n.newKey(t, "read")
 	n.get(t, n.admin+"/v1/nearby?lat=0&lng=0", bearer(n.key)).wantProblem(t, 404, "not-found")
-	for _, path := range []string{"/", "/v1/nearby", "/admin/v1/keys", "/debug/pprof/", "/debug/pprof/cmdline", "/debug/../debug/pprof/", "//debug/pprof/", "/metrics/x", "/metrics/../debug/pprof/"} {
+	for _, path := range []string{"/", "/v1/nearby", "/admin/v1/keys", "/debug/pprof/", "/debug/pprof/cmdline",
+		"/debug/../debug/pprof/", "//debug/pprof/", "/metrics/x", "/metrics/../debug/pprof/"} {
 		n.get(t, n.admin+path).wantProblem(t, 401, "unauthorized")
 		n.get(t, n.admin+path, bearer(reader)).wantProblem(t, 403, "forbidden")
 	}
@@ -141,7 +148,8 @@ func TestPublicAdmin(t *testing.T) {
 		n.write(t, "POST", "/admin/v1/keys", "{}").wantProblem(t, 404, "not-found")
 		n.get(t, n.admin+"/admin/v1/keys").want(t, 200)
 		var doc struct{ Paths map[string]any }
-		if err := json.Unmarshal(n.get(t, "/openapi.json").body, &doc); err != nil || doc.Paths["/v1/nearby"] == nil || doc.Paths["/admin/v1/keys"] != nil {
+		if err := json.Unmarshal(n.get(t, "/openapi.json").body, &doc); err != nil || doc.Paths["/v1/nearby"] == nil ||
+			doc.Paths["/admin/v1/keys"] != nil {
 			t.Errorf("the document speaks of keys: %v", err)
 		}
 	})

@@ -36,7 +36,8 @@ func (s *Server) audit(r *http.Request, action, id string, status int, problem *
 	} else if err == nil && !refused {
 		who = "operator at the admin port"
 	}
-	attrs := []any{"id", id, "who", who, "from", addr.String(), "action", r.Method + " " + action, "path", clip(r.URL.Path), "status", status, "region", s.cfg.Region}
+	attrs := []any{"id", id, "who", who, "from", addr.String(), "action", r.Method + " " + action, "path",
+		clip(r.URL.Path), "status", status, "region", s.cfg.Region}
 	if problem != nil {
 		attrs = append(attrs, "problem", problem.kind.name)
 	}

@@ -16,21 +16,29 @@ func TestKeysEndAndDeedsAreWrittenDown(t *testing.T) {
 	var log bytes.Buffer
 	n := newTestNode(t, func(s *nodeSetup) { s.audit = slog.New(slog.NewJSONHandler(&log, nil)) })
 	n.put(t, shortline.Store{ID: "a", Name: "A"})
-	n.write(t, "POST", "/admin/v1/keys", `{"name":"old","scopes":["admin"],"expires_at":"2026-11-23T08:00:00Z"}`).wantProblem(t, 422, "invalid-request")
+	n.write(t, "POST", "/admin/v1/keys", `{"name":"old","scopes":["admin"],"expires_at":"2026-11-23T08:00:00Z"}`).
+		wantProblem(t, 422, "invalid-request")
 	var first, second struct {
 		shortline.Key
 		Secret string `json:"key"`
 	}
-	n.write(t, "POST", "/admin/v1/keys", `{"name":"till\nlevel=ERROR \"","scopes":["queue:write"],"stores":["a"],"expires_at":"2026-11-24T09:00:00Z"}`).wantProblem(t, 422, "invalid-request")
-	n.write(t, "POST", "/admin/v1/keys", `{"name":"till","scopes":["queue:write"],"stores":["a"],"expires_at":"2026-11-24T09:00:00Z"}`).want(t, 201).json(t, &first)
+	n.write(t,
+		"POST", "/admin/v1/keys", `{"name":"till\nlevel=ERROR \"","scopes":["queue:write"],"stores":["a"],`+
+			`"expires_at":"2026-11-24T09:00:00Z"}`).wantProblem(t, 422, "invalid-request")
+	n.write(t,
+		"POST", "/admin/v1/keys",
+		`{"name":"till","scopes":["queue:write"],"stores":["a"],"expires_at":"2026-11-24T09:00:00Z"}`).want(t, 201).
+		json(t, &first)
 	report := func(secret string) reply {
 		return n.do(t, "POST", "/v1/stores/a/queue", `{"length":1}`, bearer(secret))
 	}
 	report(first.Secret).want(t, 200)
-	n.write(t, "POST", "/admin/v1/keys/"+string(first.ID)+"/rotate", `{"overlap_s":-1}`).wantProblem(t, 422, "invalid-request")
+	n.write(t, "POST", "/admin/v1/keys/"+string(first.ID)+"/rotate", `{"overlap_s":-1}`).wantProblem(t, 422,
+		"invalid-request")
 	n.write(t, "POST", "/admin/v1/keys/nobody/rotate", "").wantProblem(t, 404, "not-found")
 	n.write(t, "POST", "/admin/v1/keys/"+string(first.ID)+"/rotate", `{"overlap_s":3600}`).want(t, 201).json(t, &second)
-	if second.Name != "till" || len(second.Stores) != 1 || second.ExpiresAt == nil || !second.ExpiresAt.Equal(morning.Add(24*time.Hour)) {
+	if second.Name != "till" || len(second.Stores) != 1 || second.ExpiresAt == nil ||
+		!second.ExpiresAt.Equal(morning.Add(24*time.Hour)) {
 		t.Errorf("the successor is %+v", second.Key)
 	}
 	report(first.Secret).want(t, 200)
@@ -50,7 +58,8 @@ func TestKeysEndAndDeedsAreWrittenDown(t *testing.T) {
 			Msg, Who, From, Action, Path, ID string
 			Status                           int
 		}
-		if err := json.Unmarshal([]byte(line), &e); err != nil || e.Msg != "audit" || e.From != "127.0.0.1" || e.ID == "" {
+		if err := json.Unmarshal([]byte(line), &e); err != nil || e.Msg != "audit" ||
+			e.From != "127.0.0.1" || e.ID == "" {
 			t.Fatalf("%q: %v", line, err)
 		}
 		seen = append(seen, e.Action+" "+e.Who[:strings.IndexByte(e.Who+" ", ' ')])
@@ -60,7 +69,8 @@ func TestKeysEndAndDeedsAreWrittenDown(t *testing.T) {
 			}
 		}
 	}
-	for _, want := range []string{"POST /admin/v1/keys key", "POST /admin/v1/keys/:id/rotate key", "DELETE /admin/v1/keys/:id key", "POST /admin/v1/pause nobody"} {
+	for _, want := range []string{"POST /admin/v1/keys key", "POST /admin/v1/keys/:id/rotate key",
+		"DELETE /admin/v1/keys/:id key", "POST /admin/v1/pause nobody"} {
 		if !strings.Contains(strings.Join(seen, "\n"), want) {
 			t.Errorf("%s is not among\n%s", want, strings.Join(seen, "\n"))
 		}

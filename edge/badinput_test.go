@@ -73,7 +73,8 @@ func TestBadQueries(t *testing.T) {
 		{"limit a word", at + "limit=x", 400, "limit"},
 		{"limit a fraction", at + "limit=1.5", 400, "limit"},
 		{"limit huge", at + "limit=99999999999999999999", 400, "limit"},
-		{"several at once", "lat=91&lng=200&radius=0&limit=0&max_wait=-1&tag=&brand=", 422, "brand lat limit lng max_wait radius tag"},
+		{"several at once", "lat=91&lng=200&radius=0&limit=0&max_wait=-1&tag=&brand=", 422,
+			"brand lat limit lng max_wait radius tag"},
 		{"unknown", at + "long=3", 400, "long"},
 		{"unknown in capitals", "LAT=1&lng=2", 400, "LAT lat"},
 		{"unknown without a name", at + "=3", 400, ""},
@@ -114,8 +115,10 @@ func TestBadQueries(t *testing.T) {
 		checkRefusal(t, n.get(t, path+"?consistency="), 400, "consistency")
 		checkRefusal(t, n.get(t, path+"?consistency="+strings.Repeat("x", 5000)), 400, "consistency")
 	}
-	for _, c := range []struct{ method, path string }{{"PUT", "/v1/stores/a"}, {"DELETE", "/v1/stores/a"}, {"POST", "/v1/stores/a/queue"}, {"POST", "/v1/queues"}, {"POST", "/v1/stores:import"},
-		{"GET", "/docs"}, {"GET", "/openapi.json"}, {"GET", "/admin/v1/keys"}, {"POST", "/admin/v1/keys"}, {"DELETE", "/admin/v1/keys/x"}, {"GET", "/healthz"}} {
+	for _, c := range []struct{ method, path string }{{"PUT", "/v1/stores/a"}, {"DELETE", "/v1/stores/a"},
+		{"POST", "/v1/stores/a/queue"}, {"POST", "/v1/queues"}, {"POST", "/v1/stores:import"},
+		{"GET", "/docs"}, {"GET", "/openapi.json"}, {"GET", "/admin/v1/keys"}, {"POST", "/admin/v1/keys"},
+		{"DELETE", "/admin/v1/keys/x"}, {"GET", "/healthz"}} {
 		checkRefusal(t, n.write(t, c.method, c.path+"?verbose=1", ""), 400, "verbose")
 	}
 }
@@ -123,14 +126,16 @@ func TestBadQueries(t *testing.T) {
 // checkRefusal wants a problem of bad input that names the fields, given in order of the alphabet.
 func checkRefusal(t *testing.T, rep reply, status int, fields string) {
 	t.Helper()
-	kind := map[int]string{400: "malformed-request", 413: "too-large", 415: "unsupported-media-type", 422: "invalid-request", 404: "not-found"}[status]
+	kind := map[int]string{400: "malformed-request", 413: "too-large", 415: "unsupported-media-type",
+		422: "invalid-request", 404: "not-found"}[status]
 	p := rep.wantProblem(t, status, kind)
 	got := p.fields()
 	slices.Sort(got)
 	if strings.Join(got, " ") != fields {
 		t.Errorf("the fields at fault are %q, want %q: %s", got, fields, rep.body)
 	}
-	if len(rep.body) > 4000 || !utf8.Valid(rep.body) || strings.Contains(string(rep.body), "edge.") || strings.Contains(string(rep.body), "QueueBody") {
+	if len(rep.body) > 4000 || !utf8.Valid(rep.body) || strings.Contains(string(rep.body), "edge.") ||
+		strings.Contains(string(rep.body), "QueueBody") {
 		t.Errorf("the body says too much, or what nobody outside knows: %s", rep.body)
 	}
 }
@@ -155,7 +160,8 @@ func TestBadBodies(t *testing.T) {
 		{"store: number", store, `7`, 400, "body"},
 		{"store: null", store, `null`, 422, "lat lng name"},
 		{"store: unknown field", store, `{"name":"x","lat":1,"lng":1,"colour":"red"}`, 400, "colour"},
-		{"store: unknown field of the address", store, `{"name":"x","lat":1,"lng":1,"address":{"planet":"Earth"}}`, 400, "planet"},
+		{"store: unknown field of the address", store, `{"name":"x","lat":1,"lng":1,"address":{"planet":"Earth"}}`, 400,
+			"planet"},
 		{"store: wrong type", store, `{"name":7,"lat":1,"lng":1}`, 422, "name"},
 		{"store: latitude as text", store, `{"name":"x","lat":"1","lng":1}`, 422, "lat"},
 		{"store: address as text", store, `{"name":"x","lat":1,"lng":1,"address":"there"}`, 422, "address"},
@@ -221,7 +227,8 @@ func TestBadBodies(t *testing.T) {
 	t.Run("types", func(t *testing.T) {
 		for _, call := range []string{store, queue, queues, "POST /admin/v1/keys"} {
 			method, path, _ := strings.Cut(call, " ")
-			for _, kind := range []string{"text/plain", "application/x-www-form-urlencoded", "multipart/form-data; boundary=x", "application/xml", "nonsense"} {
+			for _, kind := range []string{"text/plain", "application/x-www-form-urlencoded",
+				"multipart/form-data; boundary=x", "application/xml", "nonsense"} {
 				if call == queue && kind == "application/x-www-form-urlencoded" {
 					continue // see TestFormReports
 				}
@@ -248,7 +255,8 @@ func manyTags(count int) string {
 
 func TestBadIDs(t *testing.T) {
 	n := newTestNode(t)
-	for _, id := range []string{"a/b", "é", "日本", "a b", "a+b", "a%b", "a:b", "\x00", "\xff", "..", ".", "a?b", "a#b", "a;b", "'", `"`, "<", "a\nb", strings.Repeat("x", 65), "ａ"} {
+	for _, id := range []string{"a/b", "é", "日本", "a b", "a+b", "a%b", "a:b", "\x00", "\xff", "..", ".", "a?b", "a#b",
+		"a;b", "'", `"`, "<", "a\nb", strings.Repeat("x", 65), "ａ"} {
 		escaped := url.PathEscape(id)
 		if id == "." || id == ".." {
 			escaped = strings.ReplaceAll(id, ".", "%2e")
@@ -256,7 +264,8 @@ func TestBadIDs(t *testing.T) {
 		t.Run(escaped, func(t *testing.T) {
 			path := "/v1/stores/" + escaped
 			for _, c := range []struct{ method, path, body string }{
-				{"GET", path, ""}, {"PUT", path, `{"name":"x","lat":1,"lng":1}`}, {"DELETE", path, ""}, {"GET", path + "/queue", ""}, {"POST", path + "/queue", `{"length":1}`},
+				{"GET", path, ""}, {"PUT", path, `{"name":"x","lat":1,"lng":1}`}, {"DELETE", path, ""},
+				{"GET", path + "/queue", ""}, {"POST", path + "/queue", `{"length":1}`},
 			} {
 				rep := n.with(t, n.plain, c.method, c.path, c.body, bearer(n.key))
 				checkRefusal(t, rep, 422, "id")
@@ -279,14 +288,16 @@ func TestBadIDs(t *testing.T) {
 func TestBodyThatStops(t *testing.T) {
 	n := newTestNode(t)
 	head := func(call, contentType string, length int) string {
-		return fmt.Sprintf("%s HTTP/1.1\r\nHost: x\r\n%s\r\nContent-Type: %s\r\nContent-Length: %d\r\n\r\n", call, bearer(n.key), contentType, length)
+		return fmt.Sprintf("%s HTTP/1.1\r\nHost: x\r\n%s\r\nContent-Type: %s\r\nContent-Length: %d\r\n\r\n",
+			call, bearer(n.key), contentType, length)
 	}
 	for _, text := range []string{
 		head("PUT /v1/stores/a", "application/json", 100) + `{"name":"x","lat":1,"lng":1}`,
 		head("POST /v1/stores/a/queue", "application/json", 100) + `{"length":1}`,
 		head("POST /v1/stores:import", "application/x-ndjson", 1000) + `{"id":"b","name":"x","lat":1,"lng":1}`,
 		head("POST /v1/stores:import", "text/csv", 1000) + "id,name,lat,lng\nc,x,1,1",
-		strings.Replace(head("PUT /v1/stores/a", "application/json", 0), "Content-Length: 0", "Transfer-Encoding: chunked", 1) + "1c\r\n" + `{"name":"x","lat":1,"lng":1}` + "\r\n",
+		strings.Replace(head("PUT /v1/stores/a", "application/json", 0), "Content-Length: 0",
+			"Transfer-Encoding: chunked", 1) + "1c\r\n" + `{"name":"x","lat":1,"lng":1}` + "\r\n",
 	} {
 		if answer := n.raw(t, text); answer != "" && !strings.HasPrefix(answer, "HTTP/1.1 400 ") {
 			t.Errorf("%.40q: %s", text, answer)

@@ -272,12 +272,15 @@ func (s *state) arrange() {
 		})
 	}
 	workers.Wait()
-	slices.SortFunc(order, func(a, b placed) int { return cmp.Or(cmp.Compare(a.cell, b.cell), cmp.Compare(a.ref, b.ref)) })
+	slices.SortFunc(order, func(a, b placed) int {
+		return cmp.Or(cmp.Compare(a.cell, b.cell), cmp.Compare(a.ref, b.ref))
+	})
 
 	// One piece of memory for all things of a kind: what lies alone between what the snapshot left behind would keep a whole
 	// page of memory from being given back, and full huge pages stay huge.
 	slots, records := make([]page, (len(order)+pageSize-1)/pageSize), make([]record, len(order))
-	pages, ids, attrs := make([]*page, len(slots)), s.idsOf(len(order), func(i int) geo.Ref { return order[i].ref }), s.gatherAttrs()
+	pages, ids, attrs := make([]*page, len(slots)), s.idsOf(len(order), func(i int) geo.Ref { return order[i].ref }),
+		s.gatherAttrs()
 	for i := range pages {
 		pages[i] = &slots[i]
 	}

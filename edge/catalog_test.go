@@ -36,11 +36,15 @@ func storeDeleted(id shortline.StoreID, rev, queueRev uint64) shortline.Change {
 
 func queueSet(id shortline.StoreID, rev uint64, length int) shortline.Change {
 	return shortline.Change{Kind: shortline.QueueSet, Subject: string(id), Rev: rev,
-		Queue: &shortline.Queue{Length: length, Rev: rev, UpdatedAt: catalogEpoch.Add(time.Duration(length) * time.Second)}}
+		Queue: &shortline.Queue{
+			Length: length, Rev: rev, UpdatedAt: catalogEpoch.Add(time.Duration(length) * time.Second),
+		}}
 }
 
 func keyPut(id shortline.KeyID, rev uint64, name string) shortline.Change {
-	return shortline.Change{Kind: shortline.KeyPut, Subject: string(id), Rev: rev, Key: &shortline.Key{ID: id, Name: name, Rev: rev}}
+	return shortline.Change{
+		Kind: shortline.KeyPut, Subject: string(id), Rev: rev, Key: &shortline.Key{ID: id, Name: name, Rev: rev},
+	}
 }
 
 // loaded makes a state as a snapshot of these rows leaves it.
@@ -95,29 +99,40 @@ func TestCatalogApply(t *testing.T) {
 		{"the same rev again", []shortline.Change{storePut(at(2), 2), storePut(at(3), 2)}, seen{2, 2, 10, -1}},
 		{"a queue", []shortline.Change{storePut(at(1), 1), queueSet("a", 1, 5)}, seen{1, 1, 10, 5}},
 		{"an empty queue", []shortline.Change{storePut(at(1), 1), queueSet("a", 1, 0)}, seen{1, 1, 10, 0}},
-		{"an older queue", []shortline.Change{storePut(at(1), 1), queueSet("a", 4, 5), queueSet("a", 3, 7)}, seen{1, 1, 10, 5}},
+		{"an older queue", []shortline.Change{storePut(at(1), 1), queueSet("a", 4, 5), queueSet("a", 3, 7)},
+			seen{1, 1, 10, 5}},
 		{"a queue before its store", []shortline.Change{queueSet("a", 1, 5), storePut(at(1), 1)}, seen{1, 1, 10, 5}},
 		{"a queue without its store", []shortline.Change{queueSet("a", 1, 5)}, gone},
-		{"a newer put leaves the queue", []shortline.Change{storePut(at(1), 1), queueSet("a", 1, 5), storePut(at(2), 2)}, seen{2, 2, 10, 5}},
+		{"a newer put leaves the queue",
+			[]shortline.Change{storePut(at(1), 1), queueSet("a", 1, 5), storePut(at(2), 2)}, seen{2, 2, 10, 5}},
 		{"a delete", []shortline.Change{storePut(at(1), 1), queueSet("a", 1, 5), storeDeleted("a", 2, 2)}, gone},
 		{"a delete of what was never heard of", []shortline.Change{storeDeleted("a", 2, 0)}, gone},
 		{"an older put after a delete", []shortline.Change{storeDeleted("a", 2, 0), storePut(at(1), 1)}, gone},
-		{"an older delete after a put", []shortline.Change{storePut(at(3), 3), storeDeleted("a", 2, 0)}, seen{3, 3, 10, -1}},
-		{"a delete of the same rev", []shortline.Change{storePut(at(3), 3), storeDeleted("a", 3, 0)}, seen{3, 3, 10, -1}},
-		{"back again", []shortline.Change{storePut(at(1), 1), storeDeleted("a", 2, 0), storePut(at(3), 3)}, seen{3, 3, 10, -1}},
+		{"an older delete after a put", []shortline.Change{storePut(at(3), 3), storeDeleted("a", 2, 0)},
+			seen{3, 3, 10, -1}},
+		{"a delete of the same rev", []shortline.Change{storePut(at(3), 3), storeDeleted("a", 3, 0)},
+			seen{3, 3, 10, -1}},
+		{"back again", []shortline.Change{storePut(at(1), 1), storeDeleted("a", 2, 0), storePut(at(3), 3)},
+			seen{3, 3, 10, -1}},
 		{"the queue does not come back",
-			[]shortline.Change{storePut(at(1), 1), queueSet("a", 1, 5), storeDeleted("a", 2, 2), storePut(at(3), 3)}, seen{3, 3, 10, -1}},
+			[]shortline.Change{storePut(at(1), 1), queueSet("a", 1, 5), storeDeleted("a", 2, 2), storePut(at(3), 3)},
+			seen{3, 3, 10, -1}},
 		{"an older queue after a delete does not come back",
-			[]shortline.Change{storePut(at(1), 1), storeDeleted("a", 2, 2), queueSet("a", 1, 5), storePut(at(3), 3)}, seen{3, 3, 10, -1}},
+			[]shortline.Change{storePut(at(1), 1), storeDeleted("a", 2, 2), queueSet("a", 1, 5), storePut(at(3), 3)},
+			seen{3, 3, 10, -1}},
 		{"the queue of the store that came after",
-			[]shortline.Change{storePut(at(1), 1), queueSet("a", 1, 5), storeDeleted("a", 2, 2), storePut(at(3), 3), queueSet("a", 3, 7)}, seen{3, 3, 10, 7}},
+			[]shortline.Change{storePut(at(1), 1), queueSet("a", 1, 5), storeDeleted("a", 2, 2), storePut(at(3), 3),
+				queueSet("a", 3, 7)}, seen{3, 3, 10, 7}},
 		{"the queue of the store that came after, first",
 			[]shortline.Change{queueSet("a", 3, 7), storeDeleted("a", 2, 2), storePut(at(3), 3)}, seen{3, 3, 10, 7}},
 		{"a late delete takes the old queue of a newer store",
-			[]shortline.Change{storePut(at(1), 1), queueSet("a", 1, 5), storePut(at(3), 3), storeDeleted("a", 2, 2)}, seen{3, 3, 10, -1}},
+			[]shortline.Change{storePut(at(1), 1), queueSet("a", 1, 5), storePut(at(3), 3), storeDeleted("a", 2, 2)},
+			seen{3, 3, 10, -1}},
 		{"an epoch", []shortline.Change{storePut(at(1), 1), {Kind: shortline.EpochBegun, Rev: 9}}, seen{1, 1, 10, -1}},
-		{"a kind from the future", []shortline.Change{storePut(at(1), 1), {Kind: 200, Subject: "a", Rev: 9}}, seen{1, 1, 10, -1}},
-		{"nowhere on Earth", []shortline.Change{storePut(at(1), 1), storePut(at(math.NaN()), 2), storePut(at(91), 3)}, seen{1, 1, 10, -1}},
+		{"a kind from the future", []shortline.Change{storePut(at(1), 1), {Kind: 200, Subject: "a", Rev: 9}},
+			seen{1, 1, 10, -1}},
+		{"nowhere on Earth", []shortline.Change{storePut(at(1), 1), storePut(at(math.NaN()), 2), storePut(at(91), 3)},
+			seen{1, 1, 10, -1}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			together, apart := loaded(), loaded()
@@ -264,7 +279,8 @@ func TestPackedQueue(t *testing.T) {
 	check := func(length int, ms, wantMs int64) {
 		t.Helper()
 		q := packQueue(&shortline.Queue{Length: length, UpdatedAt: time.UnixMilli(ms)})
-		if !q.known() || q.length() != length || q.updatedAt().UnixMilli() != wantMs || q.updatedAt().Location() != time.UTC {
+		if !q.known() || q.length() != length || q.updatedAt().UnixMilli() != wantMs ||
+			q.updatedAt().Location() != time.UTC {
 			t.Errorf("%d at %d ms comes back as %d at %v (known: %v)", length, ms, q.length(), q.updatedAt(), q.known())
 		}
 	}
@@ -300,7 +316,9 @@ func TestCatalogUnderReaders(t *testing.T) {
 	places := []geo.Point{{Lat: 10, Lng: 10}, {Lat: -80, Lng: -170}}
 	var rows []replication.Row
 	for i := range 50 {
-		rows = append(rows, replication.Row{Store: *catalogStore(shortline.StoreID(fmt.Sprintf("still-%02d", i)), 0, float64(i)), Rev: 1})
+		rows = append(rows, replication.Row{
+			Store: *catalogStore(shortline.StoreID(fmt.Sprintf("still-%02d", i)), 0, float64(i)), Rev: 1,
+		})
 	}
 	rows = append(rows, replication.Row{Store: *catalogStore("moving", places[0].Lat, places[0].Lng), Rev: 1})
 	s := loaded(rows...)
@@ -334,20 +352,23 @@ func TestCatalogUnderReaders(t *testing.T) {
 					t.Errorf("the store that moves is found %d times", counts["moving"])
 				}
 				if counts["one"] != counts["other"] {
-					t.Errorf("of two stores put and deleted together, one is found %d times, the other %d times", counts["one"], counts["other"])
+					t.Errorf("of two stores put and deleted together, one is found %d times, the other %d times",
+						counts["one"], counts["other"])
 				}
 				sl, _, ok := s.find("still-00")
 				if !ok {
 					t.Error("a store that nobody touched is gone")
 					return
 				}
-				if q := packedQueue(sl.queue.Load()); q.known() && !q.updatedAt().Equal(catalogEpoch.Add(time.Duration(q.length())*time.Second)) {
+				if q := packedQueue(sl.queue.Load()); q.known() &&
+					!q.updatedAt().Equal(catalogEpoch.Add(time.Duration(q.length())*time.Second)) {
 					t.Errorf("%d people at %v: parts of two reports", q.length(), q.updatedAt())
 				}
 				if k := s.key("k"); k != nil && k.Name != fmt.Sprint(k.Rev) {
 					t.Errorf("key %+v", k)
 				}
-				if _, rec, ok := s.find("moving"); !ok || (geo.Point{Lat: rec.lat, Lng: rec.lng}) != places[(rec.rev-1)%2] {
+				if _, rec, ok := s.find("moving"); !ok ||
+					(geo.Point{Lat: rec.lat, Lng: rec.lng}) != places[(rec.rev-1)%2] {
 					t.Errorf("the record of the store that moves: %+v, %v", rec, ok)
 				}
 				searches.Add(1)
@@ -363,7 +384,9 @@ func TestCatalogUnderReaders(t *testing.T) {
 			keyPut("k", rev, fmt.Sprint(rev)),
 		})
 		if i%2 == 0 {
-			s.Apply([]shortline.Change{storePut(catalogStore("one", 5, 5), rev), storePut(catalogStore("other", -5, -5), rev)})
+			s.Apply([]shortline.Change{
+				storePut(catalogStore("one", 5, 5), rev), storePut(catalogStore("other", -5, -5), rev),
+			})
 		} else {
 			s.Apply([]shortline.Change{storeDeleted("one", rev, 0), storeDeleted("other", rev, 0)})
 		}
@@ -383,7 +406,9 @@ func TestCatalogGrowsPastAPage(t *testing.T) {
 	const n = 3*pageSize + 5
 	var rows []replication.Row
 	for i := range n {
-		rows = append(rows, replication.Row{Store: *catalogStore(shortline.StoreID(fmt.Sprint(i)), float64(i%90), float64(i%180)), Rev: 1})
+		rows = append(rows, replication.Row{
+			Store: *catalogStore(shortline.StoreID(fmt.Sprint(i)), float64(i%90), float64(i%180)), Rev: 1,
+		})
 	}
 	s := loaded(rows[:n/2]...)
 	for i := range rows[n/2:] {
@@ -422,7 +447,9 @@ func TestCatalogKeys(t *testing.T) {
 		t.Errorf("a key that a reader holds has become %q", held.Name)
 	}
 	revoked := catalogEpoch
-	s.Apply([]shortline.Change{{Kind: shortline.KeyPut, Subject: "k", Rev: 6, Key: &shortline.Key{ID: "k", Rev: 6, RevokedAt: &revoked}}})
+	s.Apply([]shortline.Change{
+		{Kind: shortline.KeyPut, Subject: "k", Rev: 6, Key: &shortline.Key{ID: "k", Rev: 6, RevokedAt: &revoked}},
+	})
 	if k := s.key("k"); k == nil || k.RevokedAt == nil {
 		t.Errorf("a revoked key is %+v; it must stay, revoked", k)
 	}
@@ -441,7 +468,10 @@ func TestCatalogInstall(t *testing.T) {
 		t.Fatal("a new catalog is ready")
 	}
 	first := c.Begin()
-	first.Load([]replication.Row{{Store: *catalogStore("a", 1, 1), Rev: 4, Queue: &shortline.Queue{Length: 3, Rev: 2, UpdatedAt: catalogEpoch}}, {Store: *catalogStore("b", 2, 2), Rev: 1}})
+	first.Load([]replication.Row{
+		{Store: *catalogStore("a", 1, 1), Rev: 4, Queue: &shortline.Queue{Length: 3, Rev: 2, UpdatedAt: catalogEpoch}},
+		{Store: *catalogStore("b", 2, 2), Rev: 1},
+	})
 	first.LoadKeys([]shortline.Key{{ID: "k", Rev: 1}})
 	first.Built()
 	if c.current.Load() != nil {
@@ -463,18 +493,22 @@ func TestCatalogInstall(t *testing.T) {
 	}
 	c.Install(second)
 	now := c.current.Load()
-	if a, b, got := now.see("a"), now.see("b"), now.around(geo.Point{Lat: -1, Lng: -1}); a != (seen{2, -1, -1, -1}) || b.Rev != 0 || now.key("k") != nil || !slices.Equal(got, []shortline.StoreID{"a", "c"}) {
+	if a, b, got := now.see("a"), now.see("b"), now.around(geo.Point{Lat: -1, Lng: -1}); a != (seen{2, -1, -1, -1}) ||
+		b.Rev != 0 || now.key("k") != nil || !slices.Equal(got, []shortline.StoreID{"a", "c"}) {
 		t.Errorf("after the resync a is %+v, b %+v, and a search finds %v", a, b, got)
 	}
 	checkCounters(t, now)
 	// A reader that began before goes on with the old one.
-	if got := old.around(geo.Point{Lat: 1, Lng: 1}); !slices.Equal(got, []shortline.StoreID{"a", "b"}) || old.key("k") == nil {
+	if got := old.around(geo.Point{Lat: 1, Lng: 1}); !slices.Equal(got, []shortline.StoreID{"a", "b"}) ||
+		old.key("k") == nil {
 		t.Errorf("the old state has become %v", got)
 	}
 }
 
 func TestCatalogSharesAttrs(t *testing.T) {
-	base := shortline.Store{Brand: "Ünïque", Hours: "Mo-Fr 09:00-17:00", Timezone: "Europe/Vienna", Tags: []string{"x", "y"}, ServiceS: 30}
+	base := shortline.Store{
+		Brand: "Ünïque", Hours: "Mo-Fr 09:00-17:00", Timezone: "Europe/Vienna", Tags: []string{"x", "y"}, ServiceS: 30,
+	}
 	variant := func(change func(*shortline.Store)) *shortline.Store {
 		s := base
 		if change != nil {
@@ -513,7 +547,8 @@ func TestCatalogSchedule(t *testing.T) {
 		hours, timezone string
 		known           bool
 	}{
-		{"", "", false}, {"", "UTC", false}, {"Mo-Fr 09:00-17:00", "", false}, {"Mo-Fr 09:00-17:00", "Nowhere/Else", false},
+		{"", "", false}, {"", "UTC", false}, {"Mo-Fr 09:00-17:00", "", false},
+		{"Mo-Fr 09:00-17:00", "Nowhere/Else", false},
 		{"what is this", "UTC", false}, {"24/7", "", true}, {"24/7", "UTC", true}, {"Mo-Fr 09:00-17:00", "UTC", true},
 	} {
 		sc := s.internAttrs(&shortline.Store{Hours: c.hours, Timezone: c.timezone}).schedule // at sea
@@ -535,7 +570,8 @@ func TestCatalogScheduleAcrossMinutes(t *testing.T) {
 		hour, minute, second int
 		open                 bool
 	}{
-		{8, 58, 0, false}, {8, 59, 0, false}, {8, 59, 59, false}, {9, 0, 0, true}, {9, 0, 1, true}, {9, 0, 59, true}, {9, 1, 0, true},
+		{8, 58, 0, false}, {8, 59, 0, false}, {8, 59, 59, false}, {9, 0, 0, true}, {9, 0, 1, true}, {9, 0, 59, true},
+		{9, 1, 0, true},
 		{16, 59, 59, true}, {17, 0, 0, false}, {17, 0, 59, false},
 		{16, 59, 59, true}, {17, 0, 0, false}, // a clock set back
 	} {
@@ -554,7 +590,8 @@ func TestCatalogScheduleAcrossMinutes(t *testing.T) {
 			rng := rand.New(rand.NewPCG(uint64(g), 3))
 			for range 20_000 {
 				now := day.Add(9*time.Hour - 3*time.Minute + time.Duration(rng.IntN(300))*time.Second) // around 09:00, an hour having been skipped
-				got, told, want := sc.stateAt(now) == shortline.Open, sc.opening(now).state == shortline.Open, sc.hours.OpenAt(now.In(sc.loc))
+				got, told, want := sc.stateAt(now) == shortline.Open, sc.opening(now).state == shortline.Open,
+					sc.hours.OpenAt(now.In(sc.loc))
 				if got != want || told != want {
 					t.Errorf("at %v open is %v, and answers say %v, want %v", now, got, told, want)
 					return

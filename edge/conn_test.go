@@ -29,8 +29,12 @@ func TestLazyDeadlines(t *testing.T) {
 		call func(net.Conn) error
 		set  func(net.Conn, time.Time) error
 	}
-	read := direction{func(c net.Conn) error { _, err := c.Read(make([]byte, 1)); return err }, net.Conn.SetReadDeadline}
-	write := direction{func(c net.Conn) error { _, err := c.Write(make([]byte, 1)); return err }, net.Conn.SetWriteDeadline}
+	read := direction{
+		func(c net.Conn) error { _, err := c.Read(make([]byte, 1)); return err }, net.Conn.SetReadDeadline,
+	}
+	write := direction{
+		func(c net.Conn) error { _, err := c.Write(make([]byte, 1)); return err }, net.Conn.SetWriteDeadline,
+	}
 	past := -time.Hour
 	for _, test := range []struct {
 		name   string
@@ -49,7 +53,8 @@ func TestLazyDeadlines(t *testing.T) {
 		{"set during", []time.Duration{0}, []time.Duration{5 * time.Second}, 5 * time.Second},
 		{"aborted", []time.Duration{9 * time.Second}, []time.Duration{past}, time.Second},
 		{"aborted without one", nil, []time.Duration{past}, time.Second},
-		{"to and fro", []time.Duration{3 * time.Second}, []time.Duration{30 * time.Second, 6 * time.Second, 40 * time.Second}, 40 * time.Second},
+		{"to and fro", []time.Duration{3 * time.Second},
+			[]time.Duration{30 * time.Second, 6 * time.Second, 40 * time.Second}, 40 * time.Second},
 	} {
 		for name, d := range map[string]direction{"read": read, "write": write} {
 			for _, kind := range []string{"bare", "lazy", "direct"} {
@@ -140,7 +145,8 @@ func TestLazyDeadlinesAreLazy(t *testing.T) {
 			time.Sleep(100 * time.Millisecond)
 		}
 		if below.reads > seconds/10 || below.writes > seconds/10 {
-			t.Errorf("%d changes of the read deadline and %d of the write deadline in %d s", below.reads, below.writes, seconds)
+			t.Errorf("%d changes of the read deadline and %d of the write deadline in %d s",
+				below.reads, below.writes, seconds)
 		}
 		_ = c.Close()
 		if err := <-echoed; err != nil {

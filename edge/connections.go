@@ -25,16 +25,19 @@ func newConnections(cfg *Config, trusts func(netip.Addr) bool, r prometheus.Regi
 	c := &connections{max: cfg.Connections, perAddress: cfg.ConnectionsPerAddress,
 		exempt: func(a netip.Addr) bool { return a.IsLoopback() || trusts(a) },
 		refused: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "shortline_http_connections_refused_total", Help: "Connections to the public port that were closed at once, by the limit: total, address."}, []string{"limit"}),
+			Name: "shortline_http_connections_refused_total",
+			Help: "Connections to the public port that were closed at once, by the limit: total, address."},
+			[]string{"limit"}),
 		open: map[net.Conn]netip.Addr{}, from: map[netip.Addr]int{}}
 	c.refused.WithLabelValues("total")
 	c.refused.WithLabelValues("address")
 	r.MustRegister(c.refused, prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "shortline_http_connections", Help: "Connections to the public port that are open, without live ones."}, func() float64 {
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		return float64(len(c.open))
-	}))
+		Name: "shortline_http_connections", Help: "Connections to the public port that are open, without live ones."},
+		func() float64 {
+			c.mu.Lock()
+			defer c.mu.Unlock()
+			return float64(len(c.open))
+		}))
 	return c
 }
 

@@ -49,7 +49,8 @@ func answered(conn net.Conn) (int, error) {
 func (n *testNode) connections(t testing.TB, want int) {
 	t.Helper()
 	line := fmt.Sprintf("\nshortline_http_connections %d\n", want)
-	for end := time.Now().Add(patience); !strings.Contains(string(n.get(t, n.admin+"/metrics").body), line); time.Sleep(5 * time.Millisecond) {
+	for end := time.Now().Add(patience); !strings.Contains(string(n.get(t, n.admin+"/metrics").body),
+		line); time.Sleep(5 * time.Millisecond) {
 		if time.Now().After(end) {
 			t.Fatalf("not %d connections: %s", want, n.get(t, n.admin+"/metrics").body)
 		}
@@ -78,7 +79,8 @@ func TestIdleConnections(t *testing.T) {
 	n.connections(t, many)
 	runtime.GC()
 	runtime.ReadMemStats(&after)
-	t.Logf("%d connections: %.1f KiB each, both ends, without the kernel's", many, float64(after.HeapInuse+after.StackInuse-before.HeapInuse-before.StackInuse)/1024/float64(many))
+	t.Logf("%d connections: %.1f KiB each, both ends, without the kernel's",
+		many, float64(after.HeapInuse+after.StackInuse-before.HeapInuse-before.StackInuse)/1024/float64(many))
 	n.get(t, "/v1/nearby?lat=0&lng=0").want(t, 200)
 }
 
@@ -117,7 +119,8 @@ func TestConnectionsAreBounded(t *testing.T) {
 	n.connections(t, 4)
 	use()
 	metrics := string(n.get(t, n.admin+"/metrics").body)
-	for _, line := range []string{`shortline_http_connections_refused_total{limit="address"} 1`, `shortline_http_connections_refused_total{limit="total"} 1`} {
+	for _, line := range []string{`shortline_http_connections_refused_total{limit="address"} 1`,
+		`shortline_http_connections_refused_total{limit="total"} 1`} {
 		if !strings.Contains(metrics, line) {
 			t.Errorf("the metrics have no %s", line)
 		}
@@ -127,11 +130,13 @@ func TestConnectionsAreBounded(t *testing.T) {
 // Whoever sends a request a byte at a time, headers or body, is cut off, and others are answered meanwhile.
 func TestSlowRequestsAreCutOff(t *testing.T) {
 	n := newTestNode(t, func(s *nodeSetup) {
-		s.edge = edge.Config{DetailsBytes: 32 << 20, Version: "test", HeaderTimeout: 300 * time.Millisecond, BodyTimeout: 600 * time.Millisecond}
+		s.edge = edge.Config{DetailsBytes: 32 << 20, Version: "test", HeaderTimeout: 300 * time.Millisecond,
+			BodyTimeout: 600 * time.Millisecond}
 	})
 	for name, test := range map[string]struct{ begin, rest string }{
 		"headers": {"GET /v1/nearby?lat=0&lng=0 HTTP/1.1\r\nHost: x\r\n", strings.Repeat("X-Slow: loris\r\n", 1000)},
-		"a body": {"POST /v1/stores/s1/queue HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer " + n.key + "\r\nContent-Type: application/json\r\nContent-Length: 10000\r\n\r\n",
+		"a body": {"POST /v1/stores/s1/queue HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer " + n.key +
+			"\r\nContent-Type: application/json\r\nContent-Length: 10000\r\n\r\n",
 			strings.Repeat(" ", 9000)},
 	} {
 		conn, rest := n.open(t, test.begin), test.rest

@@ -91,7 +91,9 @@ func (s *Server) readAllowed(r *http.Request, level consistency) (position, erro
 	}
 	switch {
 	case level == consistencyStrong:
-		if err := s.wait(r.Context(), func(ctx context.Context) error { return s.feed.Latest(ctx, s.cfg.SessionWait) }); err != nil {
+		if err := s.wait(r.Context(), func(ctx context.Context) error {
+			return s.feed.Latest(ctx, s.cfg.SessionWait)
+		}); err != nil {
 			return position{}, err
 		}
 		fallthrough // a strong read does not go back behind its own session either
@@ -104,7 +106,9 @@ func (s *Server) readAllowed(r *http.Request, level consistency) (position, erro
 	applied := s.feed.Applied()
 	st, err := s.state()
 	if err != nil || applied == nil {
-		return position{}, &apiError{kind: kindNotReady, detail: "this node is still loading its first snapshot", retryAfter: time.Second}
+		return position{}, &apiError{
+			kind: kindNotReady, detail: "this node is still loading its first snapshot", retryAfter: time.Second,
+		}
 	}
 	pos := position{state: st, applied: applied, sent: sent, have: have}
 	pos.raise(applied.Shows, applied.Text)
@@ -125,7 +129,8 @@ func sentToken(r *http.Request) (replication.Token, bool, error) {
 		return replication.Token{}, false, nil
 	}
 	if len(values) > 1 {
-		return replication.Token{}, false, malformed(headerToken, "is given %d times; send the newest one only", len(values))
+		return replication.Token{}, false, malformed(headerToken, "is given %d times; send the newest one only",
+			len(values))
 	}
 	t, err := replication.ParseToken(values[0])
 	return t, err == nil, err
@@ -148,7 +153,8 @@ func (s *Server) wait(ctx context.Context, until func(context.Context) error) er
 	err := until(bounded)
 	s.metrics.waited(err, time.Since(began))
 	if errors.Is(err, replication.ErrNotPrimary) && ctx.Err() == nil {
-		return &apiError{kind: kindNoPrimary, detail: "nobody could tell within " + hold.String() + " what is committed; read with consistency=eventual, or try again",
+		return &apiError{kind: kindNoPrimary, detail: "nobody could tell within " + hold.String() +
+			" what is committed; read with consistency=eventual, or try again",
 			retryAfter: time.Second, cause: err}
 	}
 	if err != nil && ctx.Err() == nil && !errors.Is(err, replication.ErrTokenLost) {
@@ -156,8 +162,9 @@ func (s *Server) wait(ctx context.Context, until func(context.Context) error) er
 		if !errors.Is(err, replication.ErrBehind) {
 			waited = hold
 		}
-		return &apiError{kind: kindBehind, detail: "this node has not caught up with what was asked for within " + waited.String() +
-			"; try again, or read with consistency=eventual", retryAfter: time.Second, cause: err}
+		return &apiError{kind: kindBehind,
+			detail: "this node has not caught up with what was asked for within " + waited.String() +
+				"; try again, or read with consistency=eventual", retryAfter: time.Second, cause: err}
 	}
 	return err
 }

@@ -28,7 +28,9 @@ func TestTokens(t *testing.T) {
 				n.get(t, read+level).want(t, 200).token(t)
 			}
 			n.get(t, read+"&consistency=best").wantProblem(t, 400, "malformed-request")
-			for _, garbage := range []string{"x", "!", strings.Repeat("A", 100), "AQ", "AgEBAQ", wrote.String() + "AA"} {
+			for _, garbage := range []string{
+				"x", "!", strings.Repeat("A", 100), "AQ", "AgEBAQ", wrote.String() + "AA",
+			} {
 				p := n.get(t, read, "Shortline-Token: "+garbage).wantProblem(t, 400, "malformed-request")
 				if !slices.Equal(p.fields(), []string{"Shortline-Token"}) {
 					t.Errorf("%q: the fields at fault are %v", garbage, p.fields())
@@ -47,7 +49,8 @@ func TestTokens(t *testing.T) {
 				n.get(t, read+"&consistency=session", send).wantProblem(t, 409, "token-lost")
 				n.get(t, read+"&consistency=strong", send).wantProblem(t, 409, "token-lost")
 				if got := n.get(t, read+"&consistency=eventual", send).want(t, 200).token(t); got != lost {
-					t.Errorf("an eventual read answers with the token %v, want the newer one that was sent, %v", got, lost)
+					t.Errorf("an eventual read answers with the token %v, want the newer one that was sent, %v",
+						got, lost)
 				}
 			}
 		})

@@ -124,7 +124,9 @@ func (s *Server) connectSources(r *http.Request) string {
 		if err != nil || u.Scheme != "http" && u.Scheme != "https" || !plainHost(u.Host) {
 			return
 		}
-		for _, source := range []string{u.Scheme + "://" + u.Host, "ws" + strings.TrimPrefix(u.Scheme, "http") + "://" + u.Host} {
+		for _, source := range []string{
+			u.Scheme + "://" + u.Host, "ws" + strings.TrimPrefix(u.Scheme, "http") + "://" + u.Host,
+		} {
 			if !slices.Contains(sources, source) {
 				sources = append(sources, source)
 			}
@@ -143,6 +145,7 @@ func (s *Server) connectSources(r *http.Request) string {
 // plainHost tells whether a host and port can stand in a policy.
 func plainHost(host string) bool {
 	return host != "" && len(host) <= 255 && strings.IndexFunc(host, func(r rune) bool {
-		return !(r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || strings.ContainsRune(".-:[]", r))
+		return !(r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' ||
+			strings.ContainsRune(".-:[]", r))
 	}) < 0
 }

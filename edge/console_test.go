@@ -19,7 +19,8 @@ import (
 // TestConsoleIsBuilt compares the hash of the console's sources with the one noted when it was built, as scripts/hash.mjs makes it.
 func TestConsoleIsBuilt(t *testing.T) {
 	var names []string
-	for _, root := range []string{"index.html", "package-lock.json", "package.json", "scripts", "src", "till.html", "tsconfig.json", "vite.config.ts"} {
+	for _, root := range []string{"index.html", "package-lock.json", "package.json", "scripts", "src", "till.html",
+		"tsconfig.json", "vite.config.ts"} {
 		err := fs.WalkDir(os.DirFS("console"), root, func(name string, d fs.DirEntry, err error) error {
 			if err == nil && !d.IsDir() {
 				names = append(names, name)
@@ -44,7 +45,8 @@ func TestConsoleIsBuilt(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got := hex.EncodeToString(all.Sum(nil)); got != strings.TrimSpace(string(noted)) {
-		t.Errorf("the console was changed but not built: run make console and commit edge/console/dist\nsources %s, built from %s", got, noted)
+		t.Errorf("the console was changed but not built: run make console and commit edge/console/dist\n"+
+			"sources %s, built from %s", got, noted)
 	}
 	lock, err := os.ReadFile("console/package-lock.json")
 	if err != nil {
@@ -64,12 +66,14 @@ func TestConsoleIsServed(t *testing.T) {
 	page := get("GET", "/")
 	page.want(t, 200)
 	policy := page.header.Get("Content-Security-Policy")
-	for _, part := range []string{"default-src 'none';", "script-src 'self';", "style-src 'self';", "connect-src 'self' " + n.api + " ws" + strings.TrimPrefix(n.api, "http") + ";", "frame-ancestors 'none'"} {
+	for _, part := range []string{"default-src 'none';", "script-src 'self';", "style-src 'self';",
+		"connect-src 'self' " + n.api + " ws" + strings.TrimPrefix(n.api, "http") + ";", "frame-ancestors 'none'"} {
 		if !strings.Contains(policy, part) {
 			t.Errorf("%q is not in the policy %s", part, policy)
 		}
 	}
-	if strings.Contains(policy, "unsafe") || page.header.Get("Cache-Control") != "no-cache" || page.header.Get("X-Content-Type-Options") != "nosniff" {
+	if strings.Contains(policy, "unsafe") || page.header.Get("Cache-Control") != "no-cache" ||
+		page.header.Get("X-Content-Type-Options") != "nosniff" {
 		t.Errorf("the page comes with %v", page.header)
 	}
 	assets := regexp.MustCompile(`(?:src|href)="\.(/assets/[^"]+)"`).FindAllSubmatch(page.body, -1)
@@ -98,20 +102,27 @@ func TestConsoleIsServed(t *testing.T) {
 			}
 		}
 		for _, accepted := range []string{"identity", "gzip;q=0", "br"} {
-			if rep := get("GET", path, "Accept-Encoding: "+accepted); !bytes.Equal(rep.body, plain.body) || rep.header.Get("Content-Encoding") != "" {
+			if rep := get("GET", path, "Accept-Encoding: "+accepted); !bytes.Equal(rep.body, plain.body) ||
+				rep.header.Get("Content-Encoding") != "" {
 				t.Errorf("%s with Accept-Encoding %s is packed", path, accepted)
 			}
 		}
 		get("GET", path, "If-None-Match: "+plain.header.Get("ETag"), "Accept-Encoding: identity").want(t, 304)
-		if head := get("HEAD", path); head.status != 200 || len(head.body) > 0 || head.header.Get("Content-Type") != plain.header.Get("Content-Type") {
+		if head := get("HEAD", path); head.status != 200 || len(head.body) > 0 ||
+			head.header.Get("Content-Type") != plain.header.Get("Content-Type") {
 			t.Errorf("HEAD %s: %d, %d bytes, %v", path, head.status, len(head.body), head.header)
 		}
 		get("POST", path).want(t, 405)
 	}
-	if head := get("HEAD", "/"); head.status != 200 || len(head.body) > 0 || head.header.Get("Content-Security-Policy") == "" {
+	if head := get("HEAD", "/"); head.status != 200 || len(head.body) > 0 ||
+		head.header.Get("Content-Security-Policy") == "" {
 		t.Errorf("HEAD /: %d, %d bytes", head.status, len(head.body))
 	}
-	for _, path := range []string{"/assets/", "/assets/none.js", "/assets/index.html", "/assets/../index.html", "/assets/..%2findex.html", "/assets/%2e%2e/sources.sha256", "/assets/..%5c..%5cserver.go", "/assets/sources.sha256", "/index.html", "/src/main.tsx"} {
+	for _, path := range []string{
+		"/assets/", "/assets/none.js", "/assets/index.html", "/assets/../index.html", "/assets/..%2findex.html",
+		"/assets/%2e%2e/sources.sha256", "/assets/..%5c..%5cserver.go", "/assets/sources.sha256", "/index.html",
+		"/src/main.tsx",
+	} {
 		get("GET", path).want(t, 404)
 	}
 	get("GET", "/?utm_source=x").want(t, 200)

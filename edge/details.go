@@ -25,13 +25,20 @@ type detailsCache struct {
 	hits, misses, degraded prometheus.Counter
 }
 
-func newDetailsCache(catalog *Catalog, source replication.Details, maxBytes int, r prometheus.Registerer) *detailsCache {
+func newDetailsCache(
+	catalog *Catalog, source replication.Details, maxBytes int, r prometheus.Registerer,
+) *detailsCache {
 	d := &detailsCache{
-		catalog: catalog, loader: replication.NewLoader(source, replication.LoaderConfig{Registerer: r}), max: int64(maxBytes),
-		hits:   prometheus.NewCounter(prometheus.CounterOpts{Name: "shortline_details_cache_hits_total", Help: "Store details found in the node's memory."}),
-		misses: prometheus.NewCounter(prometheus.CounterOpts{Name: "shortline_details_cache_misses_total", Help: "Store details that had to be read from the database."}),
+		catalog: catalog, loader: replication.NewLoader(source, replication.LoaderConfig{Registerer: r}),
+		max: int64(maxBytes),
+		hits: prometheus.NewCounter(prometheus.CounterOpts{
+			Name: "shortline_details_cache_hits_total", Help: "Store details found in the node's memory.",
+		}),
+		misses: prometheus.NewCounter(prometheus.CounterOpts{Name: "shortline_details_cache_misses_total",
+			Help: "Store details that had to be read from the database."}),
 		degraded: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "shortline_nearby_degraded_total", Help: "Nearby answers that lacked names and addresses because the database could not be read."}),
+			Name: "shortline_nearby_degraded_total",
+			Help: "Nearby answers that lacked names and addresses because the database could not be read."}),
 	}
 	r.MustRegister(d.hits, d.misses, d.degraded, prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "shortline_details_cache_bytes", Help: "Memory of store details."}, func() float64 {

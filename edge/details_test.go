@@ -43,7 +43,8 @@ func (l *library) Rows(_ context.Context, ids []shortline.StoreID) ([]replicatio
 }
 
 func storeAt(id shortline.StoreID, rev uint64) shortline.Store {
-	return shortline.Store{ID: id, Name: fmt.Sprintf("%s at %d", id, rev), Lat: 1, Lng: 2, Address: &shortline.Address{Street: strings.Repeat("x", 300)}}
+	return shortline.Store{ID: id, Name: fmt.Sprintf("%s at %d", id, rev), Lat: 1, Lng: 2,
+		Address: &shortline.Address{Street: strings.Repeat("x", 300)}}
 }
 
 // checkDetails holds the sum of the blocks against what is there, reads the details of every slot, and returns how many
@@ -77,7 +78,8 @@ const roomy = 1 << 20
 
 func TestDetailsText(t *testing.T) {
 	now := time.Date(2026, 11, 23, 9, 0, 0, 0, time.UTC)
-	store := shortline.Store{ID: "a.b-c_1", Name: `Bob's "Café" <&>`, Lat: -1e-9, Lng: 179.123456789, Address: &shortline.Address{City: "Zürich"}}
+	store := shortline.Store{ID: "a.b-c_1", Name: `Bob's "Café" <&>`, Lat: -1e-9, Lng: 179.123456789,
+		Address: &shortline.Address{City: "Zürich"}}
 	st := newState()
 	st.Load([]replication.Row{{Store: store, Rev: 3}})
 	sl, rec, _ := st.find(store.ID)
@@ -89,12 +91,18 @@ func TestDetailsText(t *testing.T) {
 		fields  fieldMask
 		want    string
 	}{
-		{"all", full, allFields, `{"id":"a.b-c_1","name":"Bob's \"Café\" \u003c\u0026\u003e","lat":-1e-9,"lng":179.123456789,"distance_m":1234.5,"address":{"city":"Zürich"},"open":null,"opens_at":null,"closes_at":null,"queue":null}`},
-		{"all without details", "", allFields, `{"id":"a.b-c_1","name":null,"lat":-1e-9,"lng":179.123456789,"distance_m":1234.5,"address":null,"open":null,"opens_at":null,"closes_at":null,"queue":null}`},
-		{"some", full, fieldName | fieldLng | fieldAddress, `{"name":"Bob's \"Café\" \u003c\u0026\u003e","lng":179.123456789,"address":{"city":"Zürich"}}`},
+		{"all", full, allFields, `{"id":"a.b-c_1","name":"Bob's \"Café\" \u003c\u0026\u003e","lat":-1e-9,` +
+			`"lng":179.123456789,"distance_m":1234.5,"address":{"city":"Zürich"},"open":null,"opens_at":null,` +
+			`"closes_at":null,"queue":null}`},
+		{"all without details", "", allFields, `{"id":"a.b-c_1","name":null,"lat":-1e-9,"lng":179.123456789,` +
+			`"distance_m":1234.5,"address":null,"open":null,"opens_at":null,"closes_at":null,"queue":null}`},
+		{"some", full, fieldName | fieldLng | fieldAddress,
+			`{"name":"Bob's \"Café\" \u003c\u0026\u003e","lng":179.123456789,"address":{"city":"Zürich"}}`},
 		{"one", full, fieldOpen, `{"open":null}`},
 	} {
-		got := string((&Server{}).appendFound(nil, &found{slot: new(slot), record: rec, details: c.details, distance: 1234.5}, &nearbyQuery{fields: c.fields}, now))
+		got := string((&Server{}).appendFound(nil, &found{
+			slot: new(slot), record: rec, details: c.details, distance: 1234.5,
+		}, &nearbyQuery{fields: c.fields}, now))
 		if got != c.want || !json.Valid([]byte(got)) {
 			t.Errorf("%s:\n got %s\nwant %s", c.name, got, c.want)
 		}
@@ -156,7 +164,8 @@ func TestDetailsAreBounded(t *testing.T) {
 		if st.detailsFor(sl, rec) != "" {
 			kept++
 		}
-		if err := d.load(t.Context(), []shortline.StoreID{shortline.StoreID(fmt.Sprintf("s%d", i)), favourite}); err != nil {
+		if err := d.load(t.Context(),
+			[]shortline.StoreID{shortline.StoreID(fmt.Sprintf("s%d", i)), favourite}); err != nil {
 			t.Fatal(err)
 		}
 		if n := st.details.bytes.Load(); n > d.max {

@@ -51,7 +51,8 @@ func readDocument(t testing.TB, n *testNode) *apiDocument {
 		t.Fatalf("understand the document: %v", err)
 	}
 	check, errs := validator.NewValidator(doc, config.WithFormatAssertions(), config.WithStrictMode(),
-		config.WithStrictIgnoredHeadersExtra("Access-Control-Allow-Origin", "Access-Control-Expose-Headers", "X-Content-Type-Options", "Strict-Transport-Security", "RateLimit", "RateLimit-Policy",
+		config.WithStrictIgnoredHeadersExtra("Access-Control-Allow-Origin", "Access-Control-Expose-Headers",
+			"X-Content-Type-Options", "Strict-Transport-Security", "RateLimit", "RateLimit-Policy",
 			// Problems may have these too. faults holds successes to them.
 			"Shortline-Token", "Shortline-Nearest-Region", "Shortline-Nearest-Url", "Shortline-Relayed"),
 		config.WithBodyDecoder("application/x-ndjson", asText), // it takes them for JSON
@@ -149,7 +150,8 @@ func (c *checkedTransport) RoundTrip(req *http.Request) (*http.Response, error) 
 	}
 	res.Body = io.NopCloser(bytes.NewReader(got))
 	for _, fault := range c.doc.faults(req, sent, res, got) {
-		c.t.Errorf("%s %s answered %d, against the document: %s\n\tsent %.300s\n\tgot %.600s", req.Method, req.URL.RequestURI(), res.StatusCode, fault, sent, got)
+		c.t.Errorf("%s %s answered %d, against the document: %s\n\tsent %.300s\n\tgot %.600s",
+			req.Method, req.URL.RequestURI(), res.StatusCode, fault, sent, got)
 	}
 	return res, nil
 }
@@ -194,7 +196,8 @@ func (d *apiDocument) faults(req *http.Request, sent []byte, res *http.Response,
 	}
 	for name := range res.Header { // our own headers are promised
 		if declared.Headers == nil || declared.Headers.GetOrZero(name) == nil {
-			if strings.HasPrefix(name, "Shortline-") && res.StatusCode < 400 || name == "X-Request-Id" || name == "Shortline-Region" {
+			if strings.HasPrefix(name, "Shortline-") && res.StatusCode < 400 || name == "X-Request-Id" ||
+				name == "Shortline-Region" {
 				all = append(all, "the header "+name+" is not in it")
 			}
 		}

@@ -32,7 +32,8 @@ func TestReadsWithoutDatabase(t *testing.T) {
 	if a := got.Stores[0]; a.Name == nil || *a.Name != "A" || a.Address.City != "Town" || a.Queue.Length != 4 {
 		t.Errorf("what was known before is %+v", a)
 	}
-	if b := got.Stores[1]; b.ID != "b" || b.Name != nil || b.Address != nil || b.Lat != 1.25 || b.Lng != 2.001 || b.DistanceM < 100 {
+	if b := got.Stores[1]; b.ID != "b" || b.Name != nil || b.Address != nil || b.Lat != 1.25 || b.Lng != 2.001 ||
+		b.DistanceM < 100 {
 		t.Errorf("what was not is %+v", b)
 	}
 	if text := string(n.get(t, n.admin+"/metrics").body); !strings.Contains(text, "shortline_nearby_degraded_total 1") {
@@ -47,7 +48,8 @@ func TestReadsWithoutDatabase(t *testing.T) {
 		t.Errorf("the detail shows what is inside: %s", p.Detail)
 	}
 	rep := n.get(t, n.admin+"/readyz").want(t, 503)
-	if !strings.Contains(string(rep.body), `"store":"`+errDisk.Error()) || !strings.Contains(string(rep.body), `"feed":"ok"`) {
+	if !strings.Contains(string(rep.body), `"store":"`+errDisk.Error()) ||
+		!strings.Contains(string(rep.body), `"feed":"ok"`) {
 		t.Errorf("readyz says %s", rep.body)
 	}
 
@@ -74,7 +76,8 @@ func TestWritesWithoutDatabase(t *testing.T) {
 	n.put(t, shortline.Store{ID: "a", Name: "A"})
 	n.store.before.set(broken)
 	for _, w := range writes {
-		p := n.write(t, w.method, w.path, w.body, "Content-Type: "+w.contentType).wantProblem(t, 503, "store-unavailable")
+		p := n.write(t, w.method, w.path, w.body, "Content-Type: "+w.contentType).wantProblem(t, 503,
+			"store-unavailable")
 		if strings.Contains(p.Detail, errDisk.Error()) {
 			t.Errorf("the detail shows what is inside: %s", p.Detail)
 		}
@@ -111,7 +114,8 @@ func TestOutcomeUnknown(t *testing.T) {
 		n.store.before.set(lost)
 		n.write(t, "POST", "/v1/stores/b/queue", `{"delta":2}`, key).wantProblem(t, 504, "outcome-unknown")
 		n.store.before.set(nil)
-		if a, rep := n.report(t, "b", `{"delta":2}`, key); *a.Length != 4 || rep.header.Get("Idempotent-Replayed") != "" {
+		if a, rep := n.report(t, "b", `{"delta":2}`, key); *a.Length != 4 ||
+			rep.header.Get("Idempotent-Replayed") != "" {
 			t.Errorf("the retry answers %+v, replayed %q", a, rep.header.Get("Idempotent-Replayed"))
 		}
 	})
@@ -122,7 +126,8 @@ func TestWriteHold(t *testing.T) {
 	n := newTestNode(t, func(s *nodeSetup) { s.edge.WriteHold = 30 * time.Millisecond })
 	n.clock.advance(time.Hour)
 	gate := newGate()
-	if _, _, err := n.store.Commit(t.Context(), []replication.Write{{Items: []replication.Item{{Put: &shortline.Store{ID: "a", Name: "A"}}}}}); err != nil {
+	if _, _, err := n.store.Commit(t.Context(),
+		[]replication.Write{{Items: []replication.Item{{Put: &shortline.Store{ID: "a", Name: "A"}}}}}); err != nil {
 		t.Fatal(err)
 	}
 	n.store.before.set(gate.pass)
@@ -262,13 +267,15 @@ func TestShutdownTimeout(t *testing.T) {
 
 func TestListenerFails(t *testing.T) {
 	n := newTestNode(t)
-	server, err := edge.New(edge.Config{DetailsBytes: 32 << 20}, edge.Deps{Catalog: new(edge.Catalog), Feed: n.feed, Writer: n.batcher, Details: n.store})
+	server, err := edge.New(edge.Config{DetailsBytes: 32 << 20},
+		edge.Deps{Catalog: new(edge.Catalog), Feed: n.feed, Writer: n.batcher, Details: n.store})
 	if err != nil {
 		t.Fatal(err)
 	}
 	l := listenLocal(t)
 	_ = l.Close()
-	if err := server.Run(t.Context(), l, listenLocal(t)); err == nil || !strings.Contains(err.Error(), l.Addr().String()) {
+	if err := server.Run(t.Context(), l, listenLocal(t)); err == nil ||
+		!strings.Contains(err.Error(), l.Addr().String()) {
 		t.Errorf("with a listener that is closed Run returned %v", err)
 	}
 }
@@ -285,7 +292,8 @@ func TestPanic(t *testing.T) {
 	}
 	n.store.rows.set(nil)
 	n.get(t, "/v1/stores/a").want(t, 200)
-	if text := string(n.get(t, n.admin+"/metrics").body); !strings.Contains(text, `shortline_http_requests_total{code="500",method="GET",route="/v1/stores/:id"} 1`) {
+	if text := string(n.get(t, n.admin+"/metrics").body); !strings.Contains(text,
+		`shortline_http_requests_total{code="500",method="GET",route="/v1/stores/:id"} 1`) {
 		t.Error("the metrics do not tell of it")
 	}
 }
@@ -338,8 +346,10 @@ func TestSlowImport(t *testing.T) {
 		for i := range 700 {
 			fmt.Fprintf(&rows, `{"id":"s%d","name":"S","lat":1,"lng":1}`+"\n", i)
 		}
-		answer := n.raw(t, fmt.Sprintf("POST /v1/stores:import HTTP/1.1\r\nHost: x\r\n%s\r\nContent-Type: application/x-ndjson\r\nContent-Length: 1000000\r\n\r\n%s", bearer(n.key), rows.String()))
-		if answer != "" && (!strings.HasPrefix(answer, "HTTP/1.1 400 ") || !strings.Contains(answer, "500 rows before were taken")) {
+		answer := n.raw(t, fmt.Sprintf("POST /v1/stores:import HTTP/1.1\r\nHost: x\r\n%s\r\n"+
+			"Content-Type: application/x-ndjson\r\nContent-Length: 1000000\r\n\r\n%s", bearer(n.key), rows.String()))
+		if answer != "" &&
+			(!strings.HasPrefix(answer, "HTTP/1.1 400 ") || !strings.Contains(answer, "500 rows before were taken")) {
 			t.Error(answer)
 		}
 	})

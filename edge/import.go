@@ -224,7 +224,9 @@ func (b patientBody) Read(p []byte) (int, error) {
 }
 
 // importChunk commits one chunk; while too many writes are waiting it waits too, for the client is still sending.
-func (s *Server) importChunk(ctx context.Context, items []replication.Item, answer *ImportAnswer) (replication.Token, error) {
+func (s *Server) importChunk(
+	ctx context.Context, items []replication.Item, answer *ImportAnswer,
+) (replication.Token, error) {
 	for wait := 50 * time.Millisecond; ; wait *= 2 {
 		res, token, err := s.submit(ctx, replication.Write{Items: items})
 		if err == nil {
@@ -260,6 +262,8 @@ func importProblem(err error, soFar *ImportAnswer) error {
 		return e
 	}
 	more := *e
-	more.detail = fmt.Sprintf("%s (%d rows before were taken, %d of them unchanged; sending the whole file again is safe)", e.detail, done, soFar.Unchanged)
+	more.detail = fmt.Sprintf(
+		"%s (%d rows before were taken, %d of them unchanged; sending the whole file again is safe)",
+		e.detail, done, soFar.Unchanged)
 	return &more
 }

@@ -61,7 +61,11 @@ func parseImport(r *http.Request) (storefile.Options, error) {
 	}
 	format, ok := importTypes[mediaType(r)]
 	if !ok {
-		return o, &apiError{kind: kindMedia, detail: fmt.Sprintf("the body is %q; send text/csv, application/x-ndjson or application/geo+json, or application/octet-stream for any file of stores", clip(mediaType(r)))}
+		return o, &apiError{
+			kind: kindMedia,
+			detail: fmt.Sprintf("the body is %q; send text/csv, application/x-ndjson or application/geo+json, "+
+				"or application/octet-stream for any file of stores", clip(mediaType(r))),
+		}
 	}
 	o.Format = format
 	return o, nil
@@ -75,21 +79,28 @@ func knownField(parameter, field string) error {
 }
 
 // asParameters has advice that names flags of the command line name the parameters of the import instead.
-var asParameters = strings.NewReplacer("--map ", "map=", "--sheet ", "sheet=", "--id-from ", "id_from=", "--map", "map", "--sheet", "sheet", "--id-from", "id_from")
+var asParameters = strings.NewReplacer("--map ", "map=", "--sheet ", "sheet=", "--id-from ", "id_from=", "--map", "map",
+	"--sheet", "sheet", "--id-from", "id_from")
 
 func importParams() []*huma.Param {
 	text := func() *huma.Schema { return &huma.Schema{Type: huma.TypeString} }
 	return []*huma.Param{
-		{Name: "map", In: "query", Description: "Which column or property a field is read from, as `field=column`: `map=id=Branch`. Repeat it for more. With no column the field is left out", Explode: ptr(true),
+		{Name: "map", In: "query", Description: "Which column or property a field is read from, as `field=column`: " +
+			"`map=id=Branch`. Repeat it for more. With no column the field is left out", Explode: ptr(true),
 			Schema: &huma.Schema{Type: huma.TypeArray, Items: text()}},
-		{Name: "sheet", In: "query", Description: "Name or number of a workbook's sheet; the first one with a table where absent", Schema: text()},
-		{Name: "id_from", In: "query", Description: "Fields of which ids are made where no column has them, separated by commas: `name,postcode`", Schema: text()},
+		{Name: "sheet", In: "query",
+			Description: "Name or number of a workbook's sheet; the first one with a table where absent",
+			Schema:      text()},
+		{Name: "id_from", In: "query",
+			Description: "Fields of which ids are made where no column has them, separated by commas: `name,postcode`",
+			Schema:      text()},
 	}
 }
 
 func importBody() *huma.RequestBody {
 	b := &huma.RequestBody{Required: true, Content: map[string]*huma.MediaType{},
-		Description: "Any file of stores: CSV, an Excel workbook, JSON, one JSON store a line, GeoJSON, KML. Its content decides; the media type counts where that leaves it open."}
+		Description: "Any file of stores: CSV, an Excel workbook, JSON, one JSON store a line, GeoJSON, KML. " +
+			"Its content decides; the media type counts where that leaves it open."}
 	for kind := range importTypes {
 		// As an extension, because huma adds application/octet-stream to a Format of binary.
 		file := &huma.Schema{Type: huma.TypeString, Extensions: map[string]any{"format": "binary"}}

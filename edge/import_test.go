@@ -26,14 +26,19 @@ type importSummary struct {
 // TestImportTellsFromTheContent sends files as people do who do not know of media types.
 func TestImportTellsFromTheContent(t *testing.T) {
 	n := newTestNode(t)
-	const csv = "Filiale;Name;lat;lng;Hours;Colour\n7;Seven;52.5;13.4;Mon-Fri 9am-5pm;red\n8;Eight;52.6;13.5;now and then;blue\n"
-	for _, contentType := range []string{"", "application/octet-stream", "text/plain; charset=utf-8", "application/vnd.ms-excel", "application/json"} {
+	const csv = "Filiale;Name;lat;lng;Hours;Colour\n7;Seven;52.5;13.4;Mon-Fri 9am-5pm;red\n" +
+		"8;Eight;52.6;13.5;now and then;blue\n"
+	for _, contentType := range []string{
+		"", "application/octet-stream", "text/plain; charset=utf-8", "application/vnd.ms-excel", "application/json",
+	} {
 		var a importSummary
-		n.write(t, "POST", "/v1/stores:import?map=id%3DFiliale", csv, "Content-Type: "+contentType, lenientRequest).want(t, 200).json(t, &a)
+		n.write(t, "POST", "/v1/stores:import?map=id%3DFiliale", csv, "Content-Type: "+contentType, lenientRequest).
+			want(t, 200).json(t, &a)
 		if a.Imported+a.Unchanged != 2 || a.Format != "csv" || strings.Join(a.Ignored, " ") != "Colour" {
 			t.Errorf("%q: %+v", contentType, a)
 		}
-		if a.Noted != 1 || len(a.Notes) != 1 || a.Notes[0].ID != "8" || a.Notes[0].Line != 3 || a.Notes[0].Notes[0].Field != "hours" {
+		if a.Noted != 1 || len(a.Notes) != 1 || a.Notes[0].ID != "8" || a.Notes[0].Line != 3 ||
+			a.Notes[0].Notes[0].Field != "hours" {
 			t.Errorf("%q: the notes are %+v", contentType, a.Notes)
 		}
 		if len(a.Findings) == 0 {
@@ -41,7 +46,8 @@ func TestImportTellsFromTheContent(t *testing.T) {
 		}
 	}
 	var a importSummary
-	n.write(t, "POST", "/v1/stores:import", `{"stores":[{"id":"x","name":"X","lat":1,"lng":1}]}`, lenientRequest).want(t, 200).json(t, &a)
+	n.write(t, "POST", "/v1/stores:import", `{"stores":[{"id":"x","name":"X","lat":1,"lng":1}]}`, lenientRequest).
+		want(t, 200).json(t, &a)
 	if a.Created != 1 || a.Format != "json" {
 		t.Errorf("a JSON object of stores: %+v", a)
 	}
@@ -58,7 +64,8 @@ func TestImportAdvice(t *testing.T) {
 		{"?sheet=1&sheet=2", "", "more than once"},
 		{"?strict=1", "", "id_from"},
 	} {
-		p := n.write(t, "POST", "/v1/stores:import"+c.query, c.body, "Content-Type: text/csv").wantProblem(t, 400, "malformed-request")
+		p := n.write(t, "POST", "/v1/stores:import"+c.query, c.body, "Content-Type: text/csv").wantProblem(t, 400,
+			"malformed-request")
 		if !strings.Contains(p.Detail, c.says) || strings.Contains(p.Detail, "--") {
 			t.Errorf("%s: %s", c.query, p.Detail)
 		}
@@ -74,7 +81,9 @@ func TestImportOfRowsWithOneID(t *testing.T) {
 		if a.Imported != want || a.Imported+a.Unchanged != 3 {
 			t.Errorf("round %d: %+v", round, a)
 		}
-		if i := slices.IndexFunc(a.Findings, func(f storefile.Finding) bool { return f.Kind == "duplicate-id" }); i < 0 || a.Findings[i].Count != 1 {
+		if i := slices.IndexFunc(a.Findings, func(f storefile.Finding) bool {
+			return f.Kind == "duplicate-id"
+		}); i < 0 || a.Findings[i].Count != 1 {
 			t.Errorf("round %d does not tell of the two rows: %+v", round, a.Findings)
 		}
 	}

@@ -111,7 +111,8 @@ func (s *Server) readPast(c echo.Context, level consistency) (past, error) {
 	if !ok {
 		return past{}, missing(id, &pos)
 	}
-	p := past{id: id, pos: pos, slot: sl, store: rec.attrs, queue: sl.live(), from: s.now().Add(-insightPast).UTC().Truncate(time.Hour)}
+	p := past{id: id, pos: pos, slot: sl, store: rec.attrs, queue: sl.live(),
+		from: s.now().Add(-insightPast).UTC().Truncate(time.Hour)}
 	ctx, cancel := context.WithTimeout(r.Context(), s.cfg.ReadLimit)
 	defer cancel()
 	if p.rollups, err = s.rollups.Rollups(ctx, id, p.from, s.now().Add(time.Hour)); err != nil {
@@ -150,7 +151,8 @@ func (s *Server) getStats(c echo.Context) error {
 	loc, zone := p.store.clock()
 	service := p.queue.serviceS(p.store)
 	profile := insight.NewProfile(p.rollups, loc, s.now())
-	a := StatsAnswer{ID: p.id, Timezone: zone, From: p.from, ServiceS: service, Learned: p.queue.learns(p.store), Samples: profile.Samples(), Busiest: []WeekHour{}, Hours: make([]WeekHour, insight.HoursPerWeek)}
+	a := StatsAnswer{ID: p.id, Timezone: zone, From: p.from, ServiceS: service, Learned: p.queue.learns(p.store),
+		Samples: profile.Samples(), Busiest: []WeekHour{}, Hours: make([]WeekHour, insight.HoursPerWeek)}
 	if u, ok := profile.All(); ok {
 		mean, p90 := u.Wait(service)
 		a.MeanLength, a.MeanWaitS, a.P90WaitS = ptr(tenth(u.Mean)), ptr(seconds(mean)), ptr(seconds(p90))
@@ -238,7 +240,8 @@ func (sl *slot) forecastHour(a *attrs, q liveQueue, f insight.Forecast) Forecast
 		}
 	}
 	h := ForecastHour{At: f.At, Length: tenth(f.Length), LengthLow: tenth(f.Low), LengthHi: tenth(f.High),
-		WaitS: wait, WaitLowS: min(wait, seconds(f.Low*service)), WaitHighS: max(wait, seconds(f.High*service)), SeenWeeks: f.Hours}
+		WaitS: wait, WaitLowS: min(wait, seconds(f.Low*service)), WaitHighS: max(wait, seconds(f.High*service)),
+		SeenWeeks: f.Hours}
 	if state := sl.openingAt(a, middle).state; state != shortline.OpenUnknown {
 		h.Open = ptr(state == shortline.Open)
 	}
@@ -269,7 +272,8 @@ func (s *Server) getAccuracy(c echo.Context) error {
 	}
 	a := AccuracyAnswer{Region: s.cfg.Region, Unit: "people", Horizons: []HorizonScores{}}
 	for _, sc := range s.scores.All(s.now()) {
-		a.Horizons = append(a.Horizons, HorizonScores{sc.Horizon, tenth(sc.Count), thousandth(sc.MAE), thousandth(sc.LastWeek), thousandth(sc.Stays), thousandth(sc.Covered)})
+		a.Horizons = append(a.Horizons, HorizonScores{sc.Horizon, tenth(sc.Count), thousandth(sc.MAE),
+			thousandth(sc.LastWeek), thousandth(sc.Stays), thousandth(sc.Covered)})
 	}
 	c.Response().Header().Set("Cache-Control", insightAge)
 	return s.answer(c, http.StatusOK, "", &a)
@@ -327,8 +331,11 @@ type accuracyMetrics struct {
 }
 
 var (
-	accuracyError   = prometheus.NewDesc("shortline_forecast_error_people", "Mean absolute error of hourly forecasts, by horizon and by who forecasts: the model, the same hour last week, or as it is.", []string{"horizon_hours", "forecast"}, nil)
-	accuracyCovered = prometheus.NewDesc("shortline_forecast_band_coverage_ratio", "Share of hours within the forecast's 80 % band, by horizon.", []string{"horizon_hours"}, nil)
+	accuracyError = prometheus.NewDesc("shortline_forecast_error_people", "Mean absolute error of hourly forecasts, "+
+		"by horizon and by who forecasts: the model, the same hour last week, or as it is.",
+		[]string{"horizon_hours", "forecast"}, nil)
+	accuracyCovered = prometheus.NewDesc("shortline_forecast_band_coverage_ratio",
+		"Share of hours within the forecast's 80 % band, by horizon.", []string{"horizon_hours"}, nil)
 )
 
 // Describe implements prometheus.Collector.

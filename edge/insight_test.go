@@ -65,11 +65,13 @@ func (n *testNode) learn(t *testing.T) {
 
 func TestStats(t *testing.T) {
 	n := newTestNode(t)
-	n.put(t, shortline.Store{ID: "a", Name: "A", ServiceS: 45, Timezone: "America/New_York", Hours: "Mo-Sa 07:00-13:00"})
+	n.put(t,
+		shortline.Store{ID: "a", Name: "A", ServiceS: 45, Timezone: "America/New_York", Hours: "Mo-Sa 07:00-13:00"})
 	n.put(t, shortline.Store{ID: "b", Name: "B"})
 	var none statsAnswer
 	n.get(t, "/v1/stores/b/stats").want(t, 200).json(t, &none)
-	if none.Timezone != "UTC" || none.Samples != 0 || none.MeanLength != nil || len(none.Busiest) != 0 || len(none.Hours) != 168 || none.ServiceS != 60 {
+	if none.Timezone != "UTC" || none.Samples != 0 || none.MeanLength != nil || len(none.Busiest) != 0 ||
+		len(none.Hours) != 168 || none.ServiceS != 60 {
 		t.Errorf("a store that never reported: %+v", none)
 	}
 	n.weeks(t, 2)
@@ -77,17 +79,20 @@ func TestStats(t *testing.T) {
 	rep := n.get(t, "/v1/stores/a/stats").want(t, 200)
 	rep.json(t, &a)
 	rep.token(t)
-	if a.Timezone != "America/New_York" || a.Samples != 2*7*6*2 || a.ServiceS != 45 || a.MeanLength == nil || *a.MeanLength != 3 {
+	if a.Timezone != "America/New_York" || a.Samples != 2*7*6*2 || a.ServiceS != 45 || a.MeanLength == nil ||
+		*a.MeanLength != 3 {
 		t.Errorf("%+v", a)
 	}
 	if len(a.Busiest) != 10 || a.Busiest[0].Hour != 9 || a.Busiest[6].Hour != 9 || a.Busiest[7].Hour == 9 {
 		t.Errorf("busiest: %+v", a.Busiest)
 	}
 	nine := a.Hours[24+9] // Tuesday
-	if nine.Day != "Tu" || nine.Hour != 9 || nine.Samples != 4 || nine.Weeks != 2 || *nine.MeanLength != 8 || *nine.MeanWaitS != 360 || *nine.P90WaitS != 529 {
+	if nine.Day != "Tu" || nine.Hour != 9 || nine.Samples != 4 || nine.Weeks != 2 || *nine.MeanLength != 8 ||
+		*nine.MeanWaitS != 360 || *nine.P90WaitS != 529 {
 		t.Errorf("Tuesday at nine: %+v, %v, %v, %v", nine, *nine.MeanLength, *nine.MeanWaitS, *nine.P90WaitS)
 	}
-	if m := a.Hours[9]; m.Open == nil || !*m.Open || a.Hours[3].Open == nil || *a.Hours[3].Open || a.Hours[6*24+9].Open == nil || *a.Hours[6*24+9].Open {
+	if m := a.Hours[9]; m.Open == nil || !*m.Open || a.Hours[3].Open == nil || *a.Hours[3].Open ||
+		a.Hours[6*24+9].Open == nil || *a.Hours[6*24+9].Open {
 		t.Errorf("open on Monday at nine, not at three, and not on Sunday: %+v", m)
 	}
 	if night := a.Hours[3]; night.Samples != 0 || night.MeanLength != nil || night.MeanWaitS != nil {
@@ -112,7 +117,8 @@ type forecastAnswer struct {
 
 func TestForecastAndAccuracy(t *testing.T) {
 	n := newTestNode(t)
-	n.put(t, shortline.Store{ID: "a", Name: "A", ServiceS: 60, Timezone: "America/New_York", Hours: "Mo-Su 07:00-13:00"})
+	n.put(t,
+		shortline.Store{ID: "a", Name: "A", ServiceS: 60, Timezone: "America/New_York", Hours: "Mo-Su 07:00-13:00"})
 	var first forecastAnswer
 	n.get(t, "/v1/stores/a/forecast").want(t, 200).json(t, &first)
 	if first.Observed != 0 || len(first.Hours) != 0 {
@@ -121,7 +127,8 @@ func TestForecastAndAccuracy(t *testing.T) {
 	n.weeks(t, 3) // it is Monday, 4 o'clock in New York
 	var a forecastAnswer
 	n.get(t, "/v1/stores/a/forecast?hours=7").want(t, 200).json(t, &a)
-	if a.Observed != 3*7*6 || len(a.Hours) != 7 || !a.Hours[0].At.Equal(n.clock.Now().Truncate(time.Hour).Add(time.Hour)) {
+	if a.Observed != 3*7*6 || len(a.Hours) != 7 ||
+		!a.Hours[0].At.Equal(n.clock.Now().Truncate(time.Hour).Add(time.Hour)) {
 		t.Fatalf("%+v", a)
 	}
 	for i, h := range a.Hours {
@@ -132,7 +139,8 @@ func TestForecastAndAccuracy(t *testing.T) {
 		if h.Open == nil || *h.Open != (i >= 2) { // from seven o'clock on
 			t.Errorf("%d hours ahead: open %v", i+1, h.Open)
 		}
-		if i >= 2 && (h.SeenWeeks != 3 || h.Length < want-1 || h.Length > want+1) || h.Low > h.Length || h.High <= h.Length || h.WaitHighS < h.WaitS {
+		if i >= 2 && (h.SeenWeeks != 3 || h.Length < want-1 || h.Length > want+1) || h.Low > h.Length ||
+			h.High <= h.Length || h.WaitHighS < h.WaitS {
 			t.Errorf("%d hours ahead: %+v, want about %v", i+1, h, want)
 		}
 	}
@@ -156,7 +164,8 @@ func TestForecastAndAccuracy(t *testing.T) {
 		t.Errorf("%+v", h) // every week was like the last one, and no hour like the one before
 	}
 	text := string(n.with(t, n.plain, http.MethodGet, n.admin+"/metrics", "").want(t, 200).body)
-	for _, want := range []string{`shortline_forecast_error_people{forecast="last_week",horizon_hours="1"} 0`, `shortline_forecast_band_coverage_ratio{horizon_hours="1"}`} {
+	for _, want := range []string{`shortline_forecast_error_people{forecast="last_week",horizon_hours="1"} 0`,
+		`shortline_forecast_band_coverage_ratio{horizon_hours="1"}`} {
 		if !strings.Contains(text, want) {
 			t.Errorf("/metrics has no %s", want)
 		}
@@ -166,7 +175,8 @@ func TestForecastAndAccuracy(t *testing.T) {
 // A forecast tells of an hour what a search tells of its middle.
 func TestForecastsTellWhatSearchesTell(t *testing.T) {
 	n := newTestNode(t)
-	n.put(t, shortline.Store{ID: "a", Name: "A", Lat: 10, Lng: 20, ServiceS: 45, Timezone: "America/New_York", Hours: "Mo-Su 07:00-13:00"})
+	n.put(t, shortline.Store{ID: "a", Name: "A", Lat: 10, Lng: 20, ServiceS: 45, Timezone: "America/New_York",
+		Hours: "Mo-Su 07:00-13:00"})
 	n.weeks(t, 3)
 	n.clock.advance(4 * time.Hour) // Monday, 8 o'clock in New York
 	n.report(t, "a", `{"length":15}`)
@@ -213,7 +223,8 @@ func TestInsightBadInput(t *testing.T) {
 	for path, status := range map[string]int{
 		"/v1/stores/nobody/stats": 404, "/v1/stores/nobody/forecast": 404, "/v1/stores/a%20b/stats": 422,
 		"/v1/stores/a/stats?hours=3": 400, "/v1/stores/a/forecast?hours=0": 422, "/v1/stores/a/forecast?hours=49": 422,
-		"/v1/stores/a/forecast?hours=x": 400, "/v1/stores/a/forecast?hours=1&hours=2": 400, "/v1/stores/a/forecast?day=1": 400,
+		"/v1/stores/a/forecast?hours=x": 400, "/v1/stores/a/forecast?hours=1&hours=2": 400,
+		"/v1/stores/a/forecast?day=1":            400,
 		"/v1/stores/a/forecast?consistency=weak": 400, "/v1/accuracy?horizon=1": 400,
 	} {
 		n.get(t, path).want(t, status)

@@ -16,11 +16,14 @@ func TestKeys(t *testing.T) {
 		shortline.Key
 		Secret string `json:"key"`
 	}
-	rep := n.write(t, "POST", "/admin/v1/keys", `{"name":"till 3","scopes":["stores:write","queue:write","queue:write"],"stores":["a"]}`).want(t, 201)
+	rep := n.write(t, "POST", "/admin/v1/keys",
+		`{"name":"till 3","scopes":["stores:write","queue:write","queue:write"],"stores":["a"]}`).want(t, 201)
 	rep.json(t, &made)
 	rep.token(t)
-	if made.Name != "till 3" || !slices.Equal(made.Scopes, []shortline.Scope{"queue:write", "stores:write"}) || !slices.Equal(made.Stores, []shortline.StoreID{"a"}) ||
-		!strings.HasPrefix(made.Secret, "sl_"+string(made.ID)+"_") || !made.CreatedAt.Equal(morning) || made.RevokedAt != nil {
+	if made.Name != "till 3" || !slices.Equal(made.Scopes, []shortline.Scope{"queue:write", "stores:write"}) ||
+		!slices.Equal(made.Stores, []shortline.StoreID{"a"}) ||
+		!strings.HasPrefix(made.Secret, "sl_"+string(made.ID)+"_") || !made.CreatedAt.Equal(morning) ||
+		made.RevokedAt != nil {
 		t.Errorf("made %+v", made)
 	}
 	if got := rep.header.Get("Cache-Control"); got != "no-store" {
@@ -32,7 +35,8 @@ func TestKeys(t *testing.T) {
 		var all struct{ Keys []shortline.Key }
 		rep := n.write(t, "GET", "/admin/v1/keys", "").want(t, 200)
 		rep.json(t, &all)
-		if len(all.Keys) != 2 || all.Keys[0].Name+all.Keys[1].Name != "first admin keytill 3" && all.Keys[0].Name+all.Keys[1].Name != "till 3first admin key" {
+		if len(all.Keys) != 2 || all.Keys[0].Name+all.Keys[1].Name != "first admin keytill 3" &&
+			all.Keys[0].Name+all.Keys[1].Name != "till 3first admin key" {
 			t.Errorf("there are %+v", all.Keys)
 		}
 		_, secret, _ := strings.Cut(strings.TrimPrefix(made.Secret, "sl_"), "_")
@@ -56,7 +60,8 @@ func TestKeys(t *testing.T) {
 			again.token(t)
 		}
 		n.write(t, "DELETE", "/admin/v1/keys/none", "").wantProblem(t, 404, "not-found")
-		if rep := n.write(t, "GET", "/admin/v1/keys", "").want(t, 200); !strings.Contains(string(rep.body), "revoked_at") {
+		if rep := n.write(t, "GET", "/admin/v1/keys", "").want(t, 200); !strings.Contains(string(rep.body),
+			"revoked_at") {
 			t.Errorf("the list forgot the revoked key: %s", rep.body)
 		}
 	})
@@ -131,15 +136,18 @@ func TestScopes(t *testing.T) {
 					headers = append(headers, "Content-Type: "+c.contentType)
 				}
 				rep := n.do(t, c.method, c.path, c.body, headers...)
-				if may := name == "admin" || slices.Contains(c.may, name); may == (rep.status == 401 || rep.status == 403) {
+				if may := name == "admin" ||
+					slices.Contains(c.may, name); may == (rep.status == 401 || rep.status == 403) {
 					t.Errorf("with %s it answers %d %s", name, rep.status, rep.body)
 				} else if !may {
 					rep.wantProblem(t, 403, "forbidden")
 				}
 			}
 			_, secret, _ := strings.Cut(strings.TrimPrefix(n.key, "sl_"), "_")
-			for _, bad := range []string{"", "Authorization: Bearer", "Authorization: Basic " + n.key, "Authorization: Bearer nonsense", "Authorization: Bearer sl_aaaaaaaaaaaaaaaa_" + secret,
-				"Authorization: " + n.key, bearer(n.key[:len(n.key)-1] + map[bool]string{true: "b", false: "a"}[n.key[len(n.key)-1] == 'a'])} {
+			for _, bad := range []string{"", "Authorization: Bearer", "Authorization: Basic " + n.key,
+				"Authorization: Bearer nonsense", "Authorization: Bearer sl_aaaaaaaaaaaaaaaa_" + secret,
+				"Authorization: " + n.key,
+				bearer(n.key[:len(n.key)-1] + map[bool]string{true: "b", false: "a"}[n.key[len(n.key)-1] == 'a'])} {
 				rep := n.do(t, c.method, c.path, c.body, bad)
 				rep.wantProblem(t, 401, "unauthorized")
 				if !strings.HasPrefix(rep.header.Get("WWW-Authenticate"), "Bearer") {

@@ -65,7 +65,8 @@ func TestLearnedServiceTime(t *testing.T) {
 		t.Errorf("after it was sent back as it came, the store has %+v", back)
 	}
 	store.ServiceS, store.Learned = 0, false
-	if rep := n.get(t, "/v1/stores/given").want(t, 200); json.Unmarshal(rep.body, &store) != nil || store.ServiceS != 45 || store.Learned {
+	if rep := n.get(t, "/v1/stores/given").want(t, 200); json.Unmarshal(rep.body, &store) != nil ||
+		store.ServiceS != 45 || store.Learned {
 		t.Errorf("a store that gives its service time says %s", rep.body)
 	}
 
@@ -76,7 +77,8 @@ func TestLearnedServiceTime(t *testing.T) {
 	n.clock.advance(time.Hour)
 	var forecast forecastAnswer
 	n.get(t, "/v1/stores/a/forecast?hours=1").want(t, 200).json(t, &forecast)
-	if h := forecast.Hours[0]; float64(h.WaitS) < h.Length*back.ServiceS-3 || float64(h.WaitS) > h.Length*back.ServiceS+3 {
+	if h := forecast.Hours[0]; float64(h.WaitS) < h.Length*back.ServiceS-3 ||
+		float64(h.WaitS) > h.Length*back.ServiceS+3 {
 		t.Errorf("the forecast is %+v, at %v s a person", h, back.ServiceS)
 	}
 	n.report(t, "given", `{"length":9}`)

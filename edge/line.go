@@ -64,17 +64,21 @@ func (l *line) bounds() (lowS, highS int) {
 
 // tellsSame tells whether answers say the same of two lines.
 func (l *line) tellsSame(o *line) bool {
-	return l.waitS == o.waitS && l.Var == o.Var && l.Basis == o.Basis && l.late == o.late && l.opening.all == o.opening.all
+	return l.waitS == o.waitS && l.Var == o.Var && l.Basis == o.Basis && l.late == o.late &&
+		l.opening.all == o.opening.all
 }
 
 // near tells whether somebody who knows one of two lines need not hear of the other: the waits differ by less than a minute or a fifth.
 func (l *line) near(o *line) bool {
 	apart := max(l.waitS-o.waitS, o.waitS-l.waitS)
-	return l.known() == o.known() && l.late == o.late && l.opening.state == o.opening.state && (apart < 60 || 5*apart < l.waitS)
+	return l.known() == o.known() && l.late == o.late && l.opening.state == o.opening.state &&
+		(apart < 60 || 5*apart < l.waitS)
 }
 
 // basisText names what a wait rests on, in answers.
-var basisText = [...]string{insight.UsualAlone: "usual", insight.ReportUsual: "report_and_usual", insight.ReportAlone: "report"}
+var basisText = [...]string{
+	insight.UsualAlone: "usual", insight.ReportUsual: "report_and_usual", insight.ReportAlone: "report",
+}
 
 // appendReportedWait writes the wait that was reported, where that and no length was.
 func appendReportedWait(b []byte, q liveQueue) []byte {

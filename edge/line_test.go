@@ -65,15 +65,18 @@ func TestReportsAge(t *testing.T) {
 		}
 		n.clock.advance(4 * time.Minute)
 	}
-	if bases = slices.Compact(bases); !slices.Equal(bases, []string{"report", "report_and_usual"}) || last < 200 || last > 500 {
+	if bases = slices.Compact(bases); !slices.Equal(bases, []string{"report", "report_and_usual"}) ||
+		last < 200 || last > 500 {
 		t.Errorf("within 44 minutes the wait came to %d s, from %v", last, bases)
 	}
 }
 
 func TestClosedShopsHaveNoLine(t *testing.T) {
 	n := newTestNode(t) // Monday, 9:00 in London
-	for i, s := range []struct{ id, hours string }{{"closed", "Mo-Su 12:00-20:00"}, {"tomorrow", "Tu-Su 08:00-20:00"}, {"late", "Mo-Su 08:00-09:05"}, {"open", "Mo-Su 08:00-20:00"}, {"unknown", ""}} {
-		n.put(t, shortline.Store{ID: shortline.StoreID(s.id), Name: s.id, Lat: 51.5, Lng: float64(i) / 1000, Hours: s.hours, Timezone: "Europe/London"})
+	for i, s := range []struct{ id, hours string }{{"closed", "Mo-Su 12:00-20:00"}, {"tomorrow", "Tu-Su 08:00-20:00"},
+		{"late", "Mo-Su 08:00-09:05"}, {"open", "Mo-Su 08:00-20:00"}, {"unknown", ""}} {
+		n.put(t, shortline.Store{ID: shortline.StoreID(s.id), Name: s.id, Lat: 51.5, Lng: float64(i) / 1000,
+			Hours: s.hours, Timezone: "Europe/London"})
 		n.report(t, s.id, `{"length":8}`)
 	}
 	n.report(t, "closed", `{"length":0}`)
@@ -90,11 +93,13 @@ func TestClosedShopsHaveNoLine(t *testing.T) {
 			t.Errorf("a closed shop has the line %+v", closed.Queue)
 		}
 	}
-	if one := string(n.get(t, "/v1/stores/late/queue").want(t, 200).body); !strings.Contains(one, `"closes_first":true`) {
+	if one := string(n.get(t, "/v1/stores/late/queue").want(t, 200).body); !strings.Contains(one,
+		`"closes_first":true`) {
 		t.Errorf("asked for by itself: %s", one)
 	}
 	body := string(n.get(t, "/v1/map?consistency=strong").want(t, 200).body)
-	if !strings.Contains(body, `"wait_s":[`) || strings.Count(body[strings.Index(body, `"wait_s":[`):strings.Index(body, `"open":[`)], "null") != 2 {
+	if !strings.Contains(body, `"wait_s":[`) ||
+		strings.Count(body[strings.Index(body, `"wait_s":[`):strings.Index(body, `"open":[`)], "null") != 2 {
 		t.Errorf("the map has %s", body)
 	}
 	var all struct{ Stores, Reporting, People int }
@@ -107,7 +112,9 @@ func TestClosedShopsHaveNoLine(t *testing.T) {
 // What a shop says of itself holds, until it ends by itself or is taken back.
 func TestShopsSayMoreThanLengths(t *testing.T) {
 	n := newTestNode(t)
-	n.put(t, shortline.Store{ID: "a", Name: "A", Lat: 51.5, Lng: 0, Hours: "Mo-Su 08:00-20:00", Timezone: "Europe/London", ServiceS: 40})
+	n.put(t, shortline.Store{
+		ID: "a", Name: "A", Lat: 51.5, Lng: 0, Hours: "Mo-Su 08:00-20:00", Timezone: "Europe/London", ServiceS: 40,
+	})
 	get := func() (q queueAnswer) {
 		n.get(t, "/v1/stores/a/queue?consistency=strong").want(t, 200).json(t, &q)
 		return q
@@ -116,7 +123,8 @@ func TestShopsSayMoreThanLengths(t *testing.T) {
 	if g := get(); *q.WaitS != 900 || *g.WaitS != 900 || *q.ReportedWaitS != 900 || *g.Length != 23 {
 		t.Errorf("a wait of 15 minutes: %+v, %+v", q, g)
 	}
-	if near := string(n.get(t, "/v1/nearby?lat=51.5&lng=0").want(t, 200).body); !strings.Contains(near, `"length":23,"reported_wait_s":900,"wait_s":900`) {
+	if near := string(n.get(t, "/v1/nearby?lat=51.5&lng=0").want(t, 200).body); !strings.Contains(near,
+		`"length":23,"reported_wait_s":900,"wait_s":900`) {
 		t.Errorf("nearby says %s", near)
 	}
 	if q, _ = n.report(t, "a", `{"delta":1}`); q.ReportedWaitS != nil || *q.Length != 24 {
@@ -148,15 +156,20 @@ func TestShopsSayMoreThanLengths(t *testing.T) {
 	n.clock.advance(2 * time.Hour)
 	n.report(t, "a", `{"length":1}`)
 	open(true)
-	if q, _ = n.report(t, "a", `{"closed_until":"today"}`); !q.ClosedUntil.Equal(time.Date(2026, 11, 24, 0, 0, 0, 0, time.UTC)) {
+	if q, _ = n.report(t,
+		"a", `{"closed_until":"today"}`); !q.ClosedUntil.Equal(time.Date(2026, 11, 24, 0, 0, 0, 0, time.UTC)) {
 		t.Errorf("closed today: until %v", q.ClosedUntil)
 	}
 	open(false)
 	n.report(t, "a", fmt.Sprintf(`{"closed_until":%q}`, n.clock.Now().Format(time.RFC3339)))
 	open(true)
 
-	for body, field := range map[string]string{`{"wait_s":-1}`: "wait_s", `{"wait_s":90000}`: "wait_s", `{"length":1,"wait_s":60}`: "length", `{"closed_until":"soon"}`: "closed_until", `{"length":null,"delta":1}`: "length"} {
-		if rep := n.write(t, "POST", "/v1/stores/a/queue", body); rep.status != 422 || !strings.Contains(string(rep.body), `"`+field+`"`) {
+	for body, field := range map[string]string{
+		`{"wait_s":-1}`: "wait_s", `{"wait_s":90000}`: "wait_s", `{"length":1,"wait_s":60}`: "length",
+		`{"closed_until":"soon"}`: "closed_until", `{"length":null,"delta":1}`: "length",
+	} {
+		if rep := n.write(t, "POST", "/v1/stores/a/queue", body); rep.status != 422 ||
+			!strings.Contains(string(rep.body), `"`+field+`"`) {
 			t.Errorf("%s is answered %d %s", body, rep.status, rep.body)
 		}
 	}
@@ -165,7 +178,8 @@ func TestShopsSayMoreThanLengths(t *testing.T) {
 // Who watches a store hears of it as the report ages, a few times, and when it closes.
 func TestWatchersHearOfAgeingLines(t *testing.T) {
 	n := newTestNode(t)
-	n.put(t, shortline.Store{ID: "a", Name: "A", Lat: 10, Lng: 20, ServiceS: 60, Timezone: "America/New_York", Hours: "Mo-Su 07:00-10:30"})
+	n.put(t, shortline.Store{ID: "a", Name: "A", Lat: 10, Lng: 20, ServiceS: 60, Timezone: "America/New_York",
+		Hours: "Mo-Su 07:00-10:30"})
 	n.weeks(t, 2)
 	n.clock.advance(5 * time.Hour) // nine o'clock in New York, when eight people are usual; at ten there are two
 	n.learn(t)

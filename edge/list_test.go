@@ -39,11 +39,13 @@ func (n *testNode) list(t testing.TB, pairs ...string) (l listed) {
 
 // listedStores are stores in three towns, of two brands.
 func listedStores(n int) []shortline.Store {
-	towns := []shortline.Store{{Lat: 52.52, Lng: 13.4, Timezone: "Europe/Berlin"}, {Lat: -33.86, Lng: 151.2, Timezone: "Australia/Sydney"}, {Lat: -17.8, Lng: 179.9, Timezone: "Pacific/Fiji"}}
+	towns := []shortline.Store{{Lat: 52.52, Lng: 13.4, Timezone: "Europe/Berlin"},
+		{Lat: -33.86, Lng: 151.2, Timezone: "Australia/Sydney"}, {Lat: -17.8, Lng: 179.9, Timezone: "Pacific/Fiji"}}
 	stores := make([]shortline.Store, n)
 	for i := range stores {
 		s := towns[i%3]
-		s.ID, s.Name, s.Brand = shortline.StoreID(fmt.Sprintf("s-%04d", i*7919%n)), fmt.Sprintf("Shop \"%d\" =1+1", i), []string{"Bean", "Leaf"}[i%2]
+		s.ID, s.Name, s.Brand = shortline.StoreID(fmt.Sprintf("s-%04d", i*7919%n)), fmt.Sprintf("Shop \"%d\" =1+1", i),
+			[]string{"Bean", "Leaf"}[i%2]
 		s.Lat += float64(i) / 1e5
 		if i%5 == 0 {
 			s.Tags = []string{"late", "wifi"}
@@ -68,7 +70,8 @@ func TestListPages(t *testing.T) {
 		{"all", nil, func(*shortline.Store) bool { return true }},
 		{"a brand", []string{"brand", "bean"}, func(s *shortline.Store) bool { return s.Brand == "Bean" }},
 		{"tags", []string{"tag", "wifi", "tag", "late"}, func(s *shortline.Store) bool { return len(s.Tags) == 2 }},
-		{"a box over the antimeridian", []string{"bbox", "170,-50,-170,0"}, func(s *shortline.Store) bool { return s.Lng > 170 }},
+		{"a box over the antimeridian", []string{"bbox", "170,-50,-170,0"},
+			func(s *shortline.Store) bool { return s.Lng > 170 }},
 		{"nobody", []string{"brand", "other"}, func(*shortline.Store) bool { return false }},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -84,7 +87,8 @@ func TestListPages(t *testing.T) {
 					continue
 				}
 				got := []string{}
-				for page := n.list(t, append(c.filter, "limit", limit)...); ; page = n.list(t, append(c.filter, "limit", limit, "cursor", *page.NextCursor)...) {
+				for page := n.list(t, append(c.filter, "limit", limit)...); ; page = n.list(t,
+					append(c.filter, "limit", limit, "cursor", *page.NextCursor)...) {
 					if got = append(got, page.ids()...); page.NextCursor == nil {
 						break
 					}
@@ -105,7 +109,8 @@ func TestListWhileOthersWrite(t *testing.T) {
 	for _, filter := range [][]string{nil, {"bbox", "-180,-90,180,90"}} {
 		random := rand.New(rand.NewPCG(1, 2))
 		seen := map[string]int{}
-		for page := n.list(t, append(filter, "limit", "10")...); ; page = n.list(t, append(filter, "limit", "10", "cursor", *page.NextCursor)...) {
+		for page := n.list(t, append(filter, "limit", "10")...); ; page = n.list(t,
+			append(filter, "limit", "10", "cursor", *page.NextCursor)...) {
 			for _, id := range page.ids() {
 				seen[id]++
 			}
@@ -146,14 +151,16 @@ func TestListChangedSince(t *testing.T) {
 	n.put(t, shortline.Store{ID: "e", Name: "New", Brand: "Leaf", Lat: 1, Lng: 1})
 	n.report(t, "a", `{"length":3}`)
 	n.write(t, http.MethodDelete, "/v1/stores/d", "").want(t, 204)
-	if l := n.list(t, "changed_since", since); !slices.Equal(l.ids(), []string{"b", "e"}) || !slices.Equal(l.Deleted, []string{"d"}) {
+	if l := n.list(t, "changed_since", since); !slices.Equal(l.ids(), []string{"b", "e"}) ||
+		!slices.Equal(l.Deleted, []string{"d"}) {
 		t.Errorf("changed are %v, deleted %v", l.ids(), l.Deleted)
 	}
 	if l := n.list(t, "changed_since", since, "brand", "bean"); !slices.Equal(l.ids(), []string{"b"}) {
 		t.Errorf("of one brand %v changed", l.ids())
 	}
 	// Of the time before the node began to watch nobody knows.
-	if l := n.list(t, "changed_since", "2020-01-01T00:00:00+01:00"); !slices.Equal(l.ids(), []string{"a", "b", "c", "e"}) {
+	if l := n.list(t, "changed_since", "2020-01-01T00:00:00+01:00"); !slices.Equal(l.ids(),
+		[]string{"a", "b", "c", "e"}) {
 		t.Errorf("for ever changed are %v", l.ids())
 	}
 }
@@ -178,7 +185,8 @@ func TestListRefuses(t *testing.T) {
 		{"brand=bean&cursor=" + cursor, 400, []string{"cursor"}},
 		{"radius=5", 400, []string{"radius"}},
 	} {
-		p := n.get(t, "/v1/stores?"+c.query).wantProblem(t, c.status, map[int]string{400: "malformed-request", 422: "invalid-request"}[c.status])
+		p := n.get(t, "/v1/stores?"+c.query).wantProblem(t, c.status,
+			map[int]string{400: "malformed-request", 422: "invalid-request"}[c.status])
 		if got := slices.Sorted(slices.Values(p.fields())); !slices.Equal(got, c.fields) {
 			t.Errorf("%s: the fields at fault are %v, want %v", c.query, got, c.fields)
 		}
@@ -191,8 +199,10 @@ func TestListRefuses(t *testing.T) {
 // TestListComesBack imports what was listed, as it was: nothing changes.
 func TestListComesBack(t *testing.T) {
 	n := newTestNode(t)
-	n.load(t, append(listedStores(20), shortline.Store{ID: "plain", Name: "=HYPERLINK(\"x\")", Lat: 48.85, Lng: 2.35, Hours: "24/7"},
-		shortline.Store{ID: "offset", Name: "Offset", Lat: 40.7, Lng: -74, Timezone: "EST"}))
+	n.load(t,
+		append(listedStores(20),
+			shortline.Store{ID: "plain", Name: "=HYPERLINK(\"x\")", Lat: 48.85, Lng: 2.35, Hours: "24/7"},
+			shortline.Store{ID: "offset", Name: "Offset", Lat: 40.7, Lng: -74, Timezone: "EST"}))
 	for i := range 100 { // until the pace is learned
 		n.clock.advance(10 * time.Second)
 		n.report(t, "plain", fmt.Sprintf(`{"length":%d}`, 5+i%2))
@@ -225,7 +235,9 @@ func TestListComesBack(t *testing.T) {
 func BenchmarkList(b *testing.B) {
 	n := newTestNode(b)
 	n.load(b, listedStores(200_000))
-	for _, c := range []struct{ name, more string }{{"all", ""}, {"brand", "&brand=bean"}, {"box", "&bbox=13,52,14,53"}} {
+	for _, c := range []struct{ name, more string }{
+		{"all", ""}, {"brand", "&brand=bean"}, {"box", "&bbox=13,52,14,53"},
+	} {
 		b.Run(c.name, func(b *testing.B) {
 			handler, next := n.server.Handler(), ""
 			for b.Loop() {

@@ -126,7 +126,8 @@ const maxMoves = 16
 
 func newLiveHub(s *Server, elsewhere Elsewhere, r prometheus.Registerer) *liveHub {
 	h := &liveHub{
-		cfg: s.cfg.Live, catalog: s.catalog, elsewhere: elsewhere, token: s.appliedToken, region: s.cfg.Region, now: s.now, log: s.log,
+		cfg: s.cfg.Live, catalog: s.catalog, elsewhere: elsewhere, token: s.appliedToken, region: s.cfg.Region,
+		now: s.now, log: s.log,
 		catchUp: func(t replication.Token) { _ = s.satisfy(context.Background(), t, true) },
 		wake:    make(chan struct{}, 1), ended: make(chan struct{}), topics: map[shortline.StoreID]*liveTopic{},
 		byAddress: map[netip.Addr]int{}, byKey: map[shortline.KeyID]int{}, details: s.details,
@@ -273,9 +274,14 @@ func (h *liveHub) admit(c *liveConn) error {
 	defer h.mu.Unlock()
 	switch {
 	case !h.running:
-		return &apiError{kind: kindNotReady, detail: "this node is starting or stopping; connect to another one", retryAfter: time.Second}
+		return &apiError{kind: kindNotReady, detail: "this node is starting or stopping; connect to another one",
+			retryAfter: time.Second}
 	case h.cfg.Connections > 0 && h.open >= h.cfg.Connections:
-		return &apiError{kind: kindNotReady, detail: fmt.Sprintf("this node has %d live connections, which is all that it takes; connect to another one", h.open), retryAfter: 5 * time.Second}
+		return &apiError{
+			kind: kindNotReady,
+			detail: fmt.Sprintf("this node has %d live connections, which is all that it takes; connect to another one",
+				h.open), retryAfter: 5 * time.Second,
+		}
 	case h.limitsAddress(c.address) && h.byAddress[c.address] >= h.perAddress():
 		return tooMany("this address has %d live connections, which is the limit", h.perAddress())
 	case c.key != "" && h.cfg.PerKey > 0 && h.byKey[c.key] >= h.cfg.PerKey:

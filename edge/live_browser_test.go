@@ -118,7 +118,9 @@ func TestBrowserModule(t *testing.T) {
 	want("shows", "[12]") // what that node has was reported before
 	there.report(t, "a", `{"length":21,"observed_at":"2026-11-23T09:00:02Z"}`)
 	want("change", `["a",21,1260]`)
-	if slices.ContainsFunc(seen, func(s string) bool { return strings.HasPrefix(s, "lost") || strings.HasPrefix(s, "end") }) {
+	if slices.ContainsFunc(seen, func(s string) bool {
+		return strings.HasPrefix(s, "lost") || strings.HasPrefix(s, "end")
+	}) {
 		t.Errorf("it had no connection in between: %v", seen)
 	}
 	if err := here.served(); err != nil {
@@ -146,8 +148,10 @@ func needChromium(t *testing.T) string {
 func runBrowser(t *testing.T, program, url string) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
-	cmd := exec.CommandContext(ctx, program, "--headless", "--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage", "--no-first-run",
-		"--disable-background-networking", "--disable-component-update", "--disable-extensions", "--user-data-dir="+t.TempDir(), "--remote-debugging-port=0", url)
+	cmd := exec.CommandContext(ctx, program, "--headless", "--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage",
+		"--no-first-run",
+		"--disable-background-networking", "--disable-component-update", "--disable-extensions",
+		"--user-data-dir="+t.TempDir(), "--remote-debugging-port=0", url)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // it has many processes
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
 	var output strings.Builder

@@ -19,7 +19,9 @@ import (
 )
 
 // follow runs a Live of the Go client against nodes, and returns what it tells.
-func follow(t *testing.T, server string, cfg client.LiveConfig, change ...func(*client.Config)) (events <-chan client.LiveEvent, ended <-chan error) {
+func follow(t *testing.T, server string, cfg client.LiveConfig, change ...func(
+	*client.Config,
+)) (events <-chan client.LiveEvent, ended <-chan error) {
 	t.Helper()
 	all, done := make(chan client.LiveEvent, 10_000), make(chan error, 1)
 	cfg.On = func(e client.LiveEvent) error { all <- e; return nil }
@@ -42,7 +44,9 @@ func follow(t *testing.T, server string, cfg client.LiveConfig, change ...func(*
 	return all, done
 }
 
-func await(t *testing.T, events <-chan client.LiveEvent, what string, fits func(client.LiveEvent) bool) client.LiveEvent {
+func await(
+	t *testing.T, events <-chan client.LiveEvent, what string, fits func(client.LiveEvent) bool,
+) client.LiveEvent {
 	t.Helper()
 	end := time.After(patience)
 	var seen []string
@@ -78,13 +82,17 @@ func TestClientLive(t *testing.T) {
 		n.put(t, shortline.Store{ID: "a", Name: "A"})
 		n.report(t, "a", fmt.Sprintf(`{"length":%d}`, 10*(i+1)))
 	}
-	events, _ := follow(t, here.api, client.LiveConfig{Stores: []shortline.StoreID{"a", "none"}, Area: &client.LiveArea{Limit: 3}})
+	events, _ := follow(t, here.api,
+		client.LiveConfig{Stores: []shortline.StoreID{"a", "none"}, Area: &client.LiveArea{Limit: 3}})
 	isArea := func(e client.LiveEvent) bool {
 		return e.Kind == client.LiveSnapshot && e.Area && len(e.Stores) == 1 && e.Stores[0].Length == 10
 	}
 	await(t, events, "the area", isArea)
-	e := await(t, events, "the stores", func(e client.LiveEvent) bool { return e.Kind == client.LiveSnapshot && !e.Area })
-	if e.Region != "local" || !slices.Equal(e.Missing, []shortline.StoreID{"none"}) || e.Stores[0].Length != 10 || !e.Stores[0].Reported() {
+	e := await(t, events, "the stores", func(e client.LiveEvent) bool {
+		return e.Kind == client.LiveSnapshot && !e.Area
+	})
+	if e.Region != "local" || !slices.Equal(e.Missing, []shortline.StoreID{"none"}) || e.Stores[0].Length != 10 ||
+		!e.Stores[0].Reported() {
 		t.Errorf("the snapshot is %+v", e)
 	}
 	here.report(t, "a", `{"length":11,"observed_at":"2026-11-23T09:00:01Z"}`) // the test's clock stands
@@ -92,7 +100,9 @@ func TestClientLive(t *testing.T) {
 		return e.Kind == client.LiveChanged && e.Queue.Length == 11 && e.ID == "a"
 	})
 	here.stop()
-	moved := await(t, events, "the other node", func(e client.LiveEvent) bool { return e.Kind == client.LiveLost || e.Server == there.api })
+	moved := await(t, events, "the other node", func(e client.LiveEvent) bool {
+		return e.Kind == client.LiveLost || e.Server == there.api
+	})
 	if moved.Kind == client.LiveLost {
 		t.Errorf("it had no connection in between: %v", moved.Err)
 	} else if !moved.Area {
@@ -101,7 +111,9 @@ func TestClientLive(t *testing.T) {
 		t.Errorf("it went back to %+v", moved.Stores[0].Queue)
 	}
 	there.report(t, "a", `{"length":21,"observed_at":"2026-11-23T09:00:02Z"}`)
-	await(t, events, "the change there", func(e client.LiveEvent) bool { return e.Kind == client.LiveChanged && e.Queue.Length == 21 })
+	await(t, events, "the change there", func(e client.LiveEvent) bool {
+		return e.Kind == client.LiveChanged && e.Queue.Length == 21
+	})
 	if err := here.served(); err != nil {
 		t.Error(err)
 	}
@@ -135,7 +147,9 @@ func TestClientLiveIsRefused(t *testing.T) {
 		t.Errorf("without a key it ends with %v", err)
 	}
 	_, key := n.newKey(t, "read")
-	events, ended := follow(t, n.api, client.LiveConfig{Stores: []shortline.StoreID{"a"}, Area: &client.LiveArea{Limit: 1000}}, func(c *client.Config) { c.Key = key })
+	events, ended := follow(t, n.api,
+		client.LiveConfig{Stores: []shortline.StoreID{"a"}, Area: &client.LiveArea{Limit: 1000}},
+		func(c *client.Config) { c.Key = key })
 	if err := <-ended; !errors.As(err, &p) || p.Status != 422 {
 		t.Errorf("with a limit that is too great it ends with %v after %v", err, len(events))
 	}

@@ -47,7 +47,9 @@ const (
 	endHandshake = "handshake" // the answer to its request could not be sent
 )
 
-var endReasons = []string{endClient, endStalled, endSilent, endProtocol, endFlood, endKey, endDrained, endShutdown, endHandshake}
+var endReasons = []string{
+	endClient, endStalled, endSilent, endProtocol, endFlood, endKey, endDrained, endShutdown, endHandshake,
+}
 
 // liveConn is one connection. It is made for being many: everything that most of them do not need hangs on extra.
 type liveConn struct {

@@ -17,10 +17,14 @@ const aboutEvents = "The `data` of each event is a `LiveEvent`, as on the WebSoc
 
 func liveSocketParams() []*huma.Param {
 	header := func(name, description string) *huma.Param {
-		return &huma.Param{Name: name, In: "header", Description: description, Schema: &huma.Schema{Type: huma.TypeString}}
+		return &huma.Param{
+			Name: name, In: "header", Description: description, Schema: &huma.Schema{Type: huma.TypeString},
+		}
 	}
-	return []*huma.Param{header("Upgrade", "`websocket`"), header("Connection", "`Upgrade`"), header("Sec-WebSocket-Version", "`13`"),
-		header("Sec-WebSocket-Key", "16 random bytes in base64"), header("Sec-WebSocket-Protocol", "`shortline`, and with it `key.KEY` where a key cannot be sent otherwise")}
+	return []*huma.Param{header("Upgrade", "`websocket`"), header("Connection", "`Upgrade`"),
+		header("Sec-WebSocket-Version", "`13`"),
+		header("Sec-WebSocket-Key", "16 random bytes in base64"),
+		header("Sec-WebSocket-Protocol", "`shortline`, and with it `key.KEY` where a key cannot be sent otherwise")}
 }
 
 func liveEventsParams() []*huma.Param {
@@ -34,9 +38,12 @@ func liveEventsParams() []*huma.Param {
 	}
 	return append(params,
 		&huma.Param{Name: "store", In: "query", Description: "A store's id; repeat it for several", Explode: ptr(true),
-			Schema: &huma.Schema{Type: huma.TypeArray, Items: &huma.Schema{Type: huma.TypeString}, MaxItems: ptr(maxStoresAtOnce)}},
+			Schema: &huma.Schema{
+				Type: huma.TypeArray, Items: &huma.Schema{Type: huma.TypeString}, MaxItems: ptr(maxStoresAtOnce),
+			}},
 		&huma.Param{Name: "events", In: "query", Example: "message",
 			Description: "`message` sends events without names, so that `EventSource.onmessage` gets all of them",
 			Schema:      &huma.Schema{Type: huma.TypeString, Enum: []any{"named", "message"}, Default: "named"}},
-		&huma.Param{Name: "Last-Event-ID", In: "header", Description: "The id of the last event that came", Schema: &huma.Schema{Type: huma.TypeString}})
+		&huma.Param{Name: "Last-Event-ID", In: "header", Description: "The id of the last event that came",
+			Schema: &huma.Schema{Type: huma.TypeString}})
 }

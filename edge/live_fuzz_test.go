@@ -25,7 +25,9 @@ func FuzzLiveReader(f *testing.F) {
 	f.Fuzz(func(t *testing.T, data []byte, step byte) {
 		read := func(step int) (got [][]byte, end error) {
 			in := bytes.NewReader(data)
-			r := &frameReader{state: ws.StateServerSide, r: func(b []byte) (int, error) { return in.Read(b[:min(len(b), step)]) }}
+			r := &frameReader{state: ws.StateServerSide, r: func(b []byte) (int, error) {
+				return in.Read(b[:min(len(b), step)])
+			}}
 			for {
 				op, payload, err := r.next()
 				if len(r.partial) > maxLiveMessage || len(payload) > maxLiveMessage {
@@ -39,11 +41,13 @@ func FuzzLiveReader(f *testing.F) {
 					if !utf8.Valid(payload) {
 						t.Fatal("it hands over what is not UTF-8")
 					}
-					if order, err := parseLive(payload); err == nil && (len(order.ids) > maxStoresAtOnce || order.area && (!order.at.Valid() || order.limit < 1 || order.limit > maxLimit)) {
+					if order, err := parseLive(payload); err == nil && (len(order.ids) > maxStoresAtOnce ||
+						order.area && (!order.at.Valid() || order.limit < 1 || order.limit > maxLimit)) {
 						t.Fatalf("it takes the order %+v", order)
 					}
 				case ws.OpClose:
-					if fault := closeFault(payload); fault.code < 1000 || fault.code >= 5000 || !utf8.ValidString(fault.why) {
+					if fault := closeFault(payload); fault.code < 1000 || fault.code >= 5000 ||
+						!utf8.ValidString(fault.why) {
 						t.Fatalf("it would close with %d", fault.code)
 					}
 				}

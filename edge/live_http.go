@@ -159,7 +159,9 @@ func (s *Server) newLiveConn(c echo.Context) (*liveConn, error) {
 	}
 	select {
 	case <-s.stopping:
-		return nil, &apiError{kind: kindNotReady, detail: "this node is stopping; connect to another one", retryAfter: time.Second}
+		return nil, &apiError{
+			kind: kindNotReady, detail: "this node is stopping; connect to another one", retryAfter: time.Second,
+		}
 	default:
 	}
 	conn := &liveConn{hub: s.live, address: addressOf(c.RealIP()), outside: outsider(r)}
@@ -203,15 +205,19 @@ func addressOf(text string) netip.Addr {
 // allowOrigin refuses pages of other origins than those named, if some are. Programs send no Origin.
 func (s *Server) allowOrigin(r *http.Request) error {
 	origin := r.Header.Get("Origin")
-	if origin == "" || len(s.cfg.Live.Origins) == 0 || slices.ContainsFunc(s.cfg.Live.Origins, func(o string) bool { return strings.EqualFold(o, origin) }) {
+	if origin == "" || len(s.cfg.Live.Origins) == 0 || slices.ContainsFunc(s.cfg.Live.Origins, func(o string) bool {
+		return strings.EqualFold(o, origin)
+	}) {
 		return nil
 	}
-	return &apiError{kind: kindForbidden, detail: fmt.Sprintf("pages of %q may not connect; --live-origins names those that may", clip(origin))}
+	return &apiError{kind: kindForbidden,
+		detail: fmt.Sprintf("pages of %q may not connect; --live-origins names those that may", clip(origin))}
 }
 
 func validOrigin(text string) bool {
 	u, err := url.Parse(text)
-	return err == nil && (u.Scheme == "http" || u.Scheme == "https") && u.Host != "" && u.User == nil && u.Path == "" && u.RawQuery == "" && u.Fragment == ""
+	return err == nil && (u.Scheme == "http" || u.Scheme == "https") && u.Host != "" && u.User == nil && u.Path == "" &&
+		u.RawQuery == "" && u.Fragment == ""
 }
 
 // protocols are the subprotocols that a client offers.
@@ -231,12 +237,14 @@ func handshake(r *http.Request) (accept string, err error) {
 		return "", &apiError{kind: kindUpgrade, detail: fmt.Sprintf(format, args...)}
 	}
 	switch {
-	case r.Method != http.MethodGet || !hasWord(r.Header["Upgrade"], "websocket") || !hasWord(r.Header["Connection"], "upgrade"):
+	case r.Method != http.MethodGet || !hasWord(r.Header["Upgrade"], "websocket") ||
+		!hasWord(r.Header["Connection"], "upgrade"):
 		return upgrade("this call is a WebSocket: open ws://…/v1/live, or use /v1/live/sse")
 	case r.ProtoMajor != 1:
 		return upgrade("WebSockets are served over HTTP/1.1 here; use that, or /v1/live/sse")
 	case r.Header.Get("Sec-Websocket-Version") != "13":
-		return upgrade("Sec-WebSocket-Version is %q; this service speaks 13", clip(r.Header.Get("Sec-Websocket-Version")))
+		return upgrade("Sec-WebSocket-Version is %q; this service speaks 13",
+			clip(r.Header.Get("Sec-Websocket-Version")))
 	}
 	key := r.Header.Get("Sec-Websocket-Key")
 	if raw, err := base64.StdEncoding.DecodeString(key); err != nil || len(raw) != 16 {

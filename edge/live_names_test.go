@@ -17,7 +17,8 @@ func TestLiveSnapshotsHaveNames(t *testing.T) {
 	want := func(names string) {
 		t.Helper()
 		var got []string
-		for _, store := range s.until(t, "a snapshot", func(e liveEvent) bool { return e.Event == "subscribed" }).Stores {
+		for _, store := range s.until(t, "a snapshot", func(e liveEvent) bool { return e.Event == "subscribed" }).
+			Stores {
 			got = append(got, store.Name)
 		}
 		if strings.Join(got, ",") != names {

@@ -79,7 +79,8 @@ func checkOp(op string, subject bool) error {
 
 func (o *liveOrder) setStores(names []string) error {
 	if len(names) > maxStoresAtOnce {
-		return invalid("stores", "has %d entries; at most %d fit into one message, send several", len(names), maxStoresAtOnce)
+		return invalid("stores", "has %d entries; at most %d fit into one message, send several",
+			len(names), maxStoresAtOnce)
 	}
 	var faults []error
 	o.ids = make([]shortline.StoreID, 0, len(names))
@@ -162,7 +163,8 @@ func (c *liveConn) follow(o *liveOrder) error {
 	}
 	if o.area {
 		if over := c.subscribeArea(o.at, o.radius, o.limit); over > 0 {
-			return invalid("limit", "makes %d stores more than the %d that one connection may follow", over, c.hub.cfg.Stores)
+			return invalid("limit", "makes %d stores more than the %d that one connection may follow",
+				over, c.hub.cfg.Stores)
 		}
 	}
 	return nil

@@ -47,7 +47,9 @@ func (f *frameReader) next() (ws.OpCode, []byte, error) {
 		return 0, nil, &liveFault{closeUnsupported, "messages are JSON text, not binary", endProtocol}
 	}
 	if h.Length+int64(len(f.partial)) > maxLiveMessage && !h.OpCode.IsControl() {
-		return 0, nil, &liveFault{closeTooBig, fmt.Sprintf("a message has at most %d bytes", maxLiveMessage), endProtocol}
+		return 0, nil, &liveFault{
+			closeTooBig, fmt.Sprintf("a message has at most %d bytes", maxLiveMessage), endProtocol,
+		}
 	}
 	// It grows with what comes, not with what is announced.
 	payload, err := io.ReadAll(io.LimitReader(f, h.Length))
@@ -117,7 +119,8 @@ func (c *liveConn) listen() {
 				c.began.Store(0)
 			}
 			if !rate.take(time.Now().UnixNano(), c.hub.cfg.Messages) {
-				c.refuse(&apiError{kind: kindTooManyMessages, detail: fmt.Sprintf("more than %d messages a second came", c.hub.cfg.Messages)})
+				c.refuse(&apiError{kind: kindTooManyMessages,
+					detail: fmt.Sprintf("more than %d messages a second came", c.hub.cfg.Messages)})
 				err = &liveFault{closePolicy, "too many messages", endFlood}
 			}
 		}

@@ -301,7 +301,8 @@ func (s *liveShard) finished(c *liveConn, err error, last bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	c.writing = false
-	if c.dirty > 0 || c.ping || c.extra != nil && (len(c.extra.answers) > 0 || c.extra.area != nil && c.extra.area.dirty) {
+	if c.dirty > 0 || c.ping ||
+		c.extra != nil && (len(c.extra.answers) > 0 || c.extra.area != nil && c.extra.area.dirty) {
 		s.enqueueLocked(c)
 	}
 }

@@ -68,7 +68,8 @@ func dialLive(t testing.TB, base string, headers ...string) *socket {
 	t.Helper()
 	s, res := tryLive(t, base, headers...)
 	// The hub starts beside the ports: a node that was started a moment ago may say that it is not ready.
-	for end := time.Now().Add(patience); res.StatusCode == http.StatusServiceUnavailable && time.Now().Before(end); s, res = tryLive(t, base, headers...) {
+	for end := time.Now().Add(patience); res.StatusCode == http.StatusServiceUnavailable &&
+		time.Now().Before(end); s, res = tryLive(t, base, headers...) {
 		time.Sleep(time.Millisecond)
 	}
 	if res.StatusCode != http.StatusSwitchingProtocols {
@@ -93,7 +94,8 @@ func tryLive(t testing.TB, base string, headers ...string) (*socket, *http.Respo
 	}
 	t.Cleanup(func() { _ = conn.Close() })
 	_ = conn.SetReadDeadline(time.Now().Add(patience))
-	text := "GET /v1/live HTTP/1.1\r\nHost: " + addr + "\r\nUpgrade: websocket\r\nConnection: keep-alive, Upgrade\r\nSec-WebSocket-Version: 13\r\nSec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n"
+	text := "GET /v1/live HTTP/1.1\r\nHost: " + addr + "\r\nUpgrade: websocket\r\nConnection: keep-alive, Upgrade\r\n" +
+		"Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n"
 	for _, h := range headers {
 		text += h + "\r\n"
 	}
@@ -243,7 +245,8 @@ func TestLiveFollowsStores(t *testing.T) {
 	}
 	s.wantEnd(t)
 	text := n.metricsWith(t, "shortline_live_stores 0")
-	for _, want := range []string{`shortline_live_connections{transport="websocket"} 0`, `shortline_live_disconnects_total{reason="client"} 1`, "shortline_live_stores 0", "shortline_live_stalled 0"} {
+	for _, want := range []string{`shortline_live_connections{transport="websocket"} 0`,
+		`shortline_live_disconnects_total{reason="client"} 1`, "shortline_live_stores 0", "shortline_live_stalled 0"} {
 		if !strings.Contains(text, want) {
 			t.Errorf("the metrics lack %s", want)
 		}
@@ -275,11 +278,14 @@ func TestLiveFollowsArea(t *testing.T) {
 	s := dialLive(t, n.api)
 	set := func(want ...string) liveEvent {
 		t.Helper()
-		e := s.until(t, fmt.Sprint("the area to be ", want), func(e liveEvent) bool { return e.Event == "subscribed" && e.Area != nil && slices.Equal(e.ids(), want) })
+		e := s.until(t, fmt.Sprint("the area to be ", want), func(e liveEvent) bool {
+			return e.Event == "subscribed" && e.Area != nil && slices.Equal(e.ids(), want)
+		})
 		return e
 	}
 	s.send(t, `{"op":"subscribe","lat":0,"lng":0,"radius":"1km","limit":2}`)
-	if e := set("near", "middle"); e.Stores[0].DistanceM == nil || *e.Stores[0].DistanceM < 111 || *e.Stores[0].DistanceM > 112 || e.Area.Radius != 1000 {
+	if e := set("near", "middle"); e.Stores[0].DistanceM == nil || *e.Stores[0].DistanceM < 111 ||
+		*e.Stores[0].DistanceM > 112 || e.Area.Radius != 1000 {
 		t.Errorf("the area is %+v", e)
 	}
 	n.report(t, "middle", `{"length":3}`)
@@ -342,7 +348,8 @@ func TestLiveAfterResync(t *testing.T) {
 
 	view := n.catalog.Begin()
 	view.Load([]replication.Row{
-		{Store: shortline.Store{ID: "a", Name: "A"}, Rev: 1, Queue: &shortline.Queue{Length: 9, UpdatedAt: n.clock.Now(), Rev: 5}, QueueRev: 5},
+		{Store: shortline.Store{ID: "a", Name: "A"}, Rev: 1,
+			Queue: &shortline.Queue{Length: 9, UpdatedAt: n.clock.Now(), Rev: 5}, QueueRev: 5},
 		{Store: shortline.Store{ID: "b", Name: "B", Lat: 0.001}, Rev: 1},
 	})
 	view.Built()
@@ -355,7 +362,9 @@ func TestLiveAfterResync(t *testing.T) {
 			t.Errorf("a is %+v", e)
 		}
 	}
-	if e := place.until(t, "the place with both stores", func(e liveEvent) bool { return len(e.ids()) == 2 }); e.Event != "subscribed" {
+	if e := place.until(t, "the place with both stores", func(e liveEvent) bool {
+		return len(e.ids()) == 2
+	}); e.Event != "subscribed" {
 		t.Errorf("the place is %+v", e)
 	}
 }
@@ -367,7 +376,8 @@ func TestLiveResumesAfterToken(t *testing.T) {
 	n.report(t, "a", `{"length":4}`)
 	n.store.changes.set(broken)
 	nine := 9
-	_, token, err := n.batcher.Submit(t.Context(), replication.Write{Items: []replication.Item{{Queue: &shortline.QueueUpdate{ID: "a", Length: &nine}}}})
+	_, token, err := n.batcher.Submit(t.Context(),
+		replication.Write{Items: []replication.Item{{Queue: &shortline.QueueUpdate{ID: "a", Length: &nine}}}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -490,10 +500,16 @@ func TestLiveBadInput(t *testing.T) {
 		code   ws.StatusCode
 	}{
 		{"not masked", [][]byte{ws.MustCompileFrame(ws.NewTextFrame([]byte(`{}`)))}, nil, 1002},
-		{"reserved bits", [][]byte{frame(ws.Frame{Header: ws.Header{Fin: true, Rsv: 4, OpCode: ws.OpText, Length: 2}, Payload: []byte("{}")})}, nil, 1002},
+		{"reserved bits",
+			[][]byte{
+				frame(ws.Frame{
+					Header: ws.Header{Fin: true, Rsv: 4, OpCode: ws.OpText, Length: 2}, Payload: []byte("{}"),
+				}),
+			}, nil, 1002},
 		{"reserved op code", [][]byte{part(3, true, "{}")}, nil, 1002},
 		{"continuation of nothing", [][]byte{part(ws.OpContinuation, true, "{}")}, nil, 1002},
-		{"a second message within a first", [][]byte{part(ws.OpText, false, "{"), part(ws.OpText, true, "{}")}, nil, 1002},
+		{"a second message within a first", [][]byte{part(ws.OpText, false, "{"), part(ws.OpText, true, "{}")}, nil,
+			1002},
 		{"a ping in pieces", [][]byte{part(ws.OpPing, false, "x")}, nil, 1002},
 		{"a long ping", [][]byte{part(ws.OpPing, true, strings.Repeat("x", 126))}, nil, 1002},
 		{"a length that is none", [][]byte{{0x81, 0xff, 0xff, 0, 0, 0, 0, 0, 0, 0, 1, 2, 3, 4}}, nil, 1002},
@@ -502,27 +518,45 @@ func TestLiveBadInput(t *testing.T) {
 		{"a close code beyond all", [][]byte{part(ws.OpClose, true, "\x71\x00")}, nil, 1002},
 		{"binary", [][]byte{part(ws.OpBinary, true, "{}")}, nil, 1003},
 		{"not UTF-8", [][]byte{part(ws.OpText, true, "\xff")}, nil, 1007},
-		{"not UTF-8, in pieces", [][]byte{part(ws.OpText, false, "\xe2\x82"), part(ws.OpContinuation, true, "x")}, nil, 1007},
+		{"not UTF-8, in pieces", [][]byte{part(ws.OpText, false, "\xe2\x82"), part(ws.OpContinuation, true, "x")}, nil,
+			1007},
 		{"oversized", [][]byte{part(ws.OpText, true, strings.Repeat(" ", 16<<10+1))}, nil, 1009},
-		{"announces more than there is", [][]byte{{0x81, 0xff, 0x7f, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 1, 2, 3, 4}}, nil, 1009},
-		{"oversized, in pieces", [][]byte{part(ws.OpText, false, strings.Repeat(" ", 10<<10)), part(ws.OpContinuation, true, strings.Repeat(" ", 10<<10))}, nil, 1009},
-		{"in pieces", [][]byte{part(ws.OpText, false, `{"op":`), part(ws.OpPing, true, "x"), part(ws.OpContinuation, false, ""), part(ws.OpContinuation, true, `"ping"}`)}, []string{"frame-pong", "pong"}, 0},
+		{"announces more than there is",
+			[][]byte{{0x81, 0xff, 0x7f, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 1, 2, 3, 4}}, nil, 1009},
+		{"oversized, in pieces", [][]byte{part(ws.OpText, false, strings.Repeat(" ", 10<<10)),
+			part(ws.OpContinuation, true, strings.Repeat(" ", 10<<10))}, nil, 1009},
+		{"in pieces",
+			[][]byte{part(ws.OpText, false, `{"op":`), part(ws.OpPing, true, "x"), part(ws.OpContinuation, false, ""),
+				part(ws.OpContinuation, true, `"ping"}`)}, []string{"frame-pong", "pong"}, 0},
 		{"not JSON", [][]byte{part(ws.OpText, true, `{op`), ping}, []string{"malformed-request", "pong"}, 0},
 		{"nothing", [][]byte{part(ws.OpText, true, ``), ping}, []string{"malformed-request", "pong"}, 0},
 		{"wrong op", [][]byte{part(ws.OpText, true, `{"op":"dance"}`), ping}, []string{"malformed-request", "pong"}, 0},
 		{"no op", [][]byte{part(ws.OpText, true, `{}`), ping}, []string{"malformed-request", "pong"}, 0},
-		{"unknown member", [][]byte{part(ws.OpText, true, `{"op":"ping","x":1}`), ping}, []string{"malformed-request", "pong"}, 0},
-		{"op of a wrong type", [][]byte{part(ws.OpText, true, `{"op":7}`), ping}, []string{"invalid-request", "pong"}, 0},
-		{"no store", [][]byte{part(ws.OpText, true, `{"op":"subscribe"}`), ping}, []string{"malformed-request", "pong"}, 0},
-		{"a store that cannot be", [][]byte{part(ws.OpText, true, `{"op":"subscribe","stores":["a b"]}`), ping}, []string{"invalid-request", "pong"}, 0},
-		{"half a place", [][]byte{part(ws.OpText, true, `{"op":"subscribe","lat":1}`), ping}, []string{"malformed-request", "pong"}, 0},
-		{"a place off the Earth", [][]byte{part(ws.OpText, true, `{"op":"subscribe","lat":91,"lng":0}`), ping}, []string{"invalid-request", "pong"}, 0},
-		{"a radius that is none", [][]byte{part(ws.OpText, true, `{"op":"subscribe","lat":1,"lng":0,"radius":"far"}`), ping}, []string{"malformed-request", "pong"}, 0},
-		{"a limit too great", [][]byte{part(ws.OpText, true, `{"op":"subscribe","lat":1,"lng":0,"limit":101}`), ping}, []string{"invalid-request", "pong"}, 0},
-		{"a token that is none", [][]byte{part(ws.OpText, true, `{"op":"subscribe","stores":["a"],"token":"x"}`), ping}, []string{"malformed-request", "pong"}, 0},
-		{"too many stores at once", [][]byte{part(ws.OpText, true, many(201)), ping}, []string{"invalid-request", "pong"}, 0},
-		{"too many stores", [][]byte{part(ws.OpText, true, many(200)), part(ws.OpText, true, strings.ReplaceAll(many(100), "s", "t")), ping}, []string{"subscribed", "malformed-request", "pong"}, 0},
-		{"a flood", slices.Repeat([][]byte{ping}, 250), slices.Concat(slices.Repeat([]string{"pong"}, 200), []string{"too-many-messages"}), 1008},
+		{"unknown member", [][]byte{part(ws.OpText, true, `{"op":"ping","x":1}`), ping},
+			[]string{"malformed-request", "pong"}, 0},
+		{"op of a wrong type", [][]byte{part(ws.OpText, true, `{"op":7}`), ping}, []string{"invalid-request", "pong"},
+			0},
+		{"no store", [][]byte{part(ws.OpText, true, `{"op":"subscribe"}`), ping}, []string{"malformed-request", "pong"},
+			0},
+		{"a store that cannot be", [][]byte{part(ws.OpText, true, `{"op":"subscribe","stores":["a b"]}`), ping},
+			[]string{"invalid-request", "pong"}, 0},
+		{"half a place", [][]byte{part(ws.OpText, true, `{"op":"subscribe","lat":1}`), ping},
+			[]string{"malformed-request", "pong"}, 0},
+		{"a place off the Earth", [][]byte{part(ws.OpText, true, `{"op":"subscribe","lat":91,"lng":0}`), ping},
+			[]string{"invalid-request", "pong"}, 0},
+		{"a radius that is none", [][]byte{part(ws.OpText, true, `{"op":"subscribe","lat":1,"lng":0,"radius":"far"}`),
+			ping}, []string{"malformed-request", "pong"}, 0},
+		{"a limit too great", [][]byte{part(ws.OpText, true, `{"op":"subscribe","lat":1,"lng":0,"limit":101}`), ping},
+			[]string{"invalid-request", "pong"}, 0},
+		{"a token that is none", [][]byte{part(ws.OpText, true, `{"op":"subscribe","stores":["a"],"token":"x"}`), ping},
+			[]string{"malformed-request", "pong"}, 0},
+		{"too many stores at once", [][]byte{part(ws.OpText, true, many(201)), ping},
+			[]string{"invalid-request", "pong"}, 0},
+		{"too many stores",
+			[][]byte{part(ws.OpText, true, many(200)), part(ws.OpText, true, strings.ReplaceAll(many(100), "s", "t")),
+				ping}, []string{"subscribed", "malformed-request", "pong"}, 0},
+		{"a flood", slices.Repeat([][]byte{ping}, 250),
+			slices.Concat(slices.Repeat([]string{"pong"}, 200), []string{"too-many-messages"}), 1008},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			s := dialLive(t, n.api)
@@ -606,7 +640,8 @@ func TestLiveHalfOpen(t *testing.T) {
 
 func TestLiveHandshake(t *testing.T) {
 	n := newTestNode(t, func(s *nodeSetup) { s.edge.Live.Origins = []string{"https://good.example"} })
-	good := []string{"Upgrade: websocket", "Connection: Upgrade", "Sec-WebSocket-Version: 13", "Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ=="}
+	good := []string{"Upgrade: websocket", "Connection: Upgrade", "Sec-WebSocket-Version: 13",
+		"Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ=="}
 	without := func(i int, instead ...string) []string {
 		return append(slices.Delete(slices.Clone(good), i, i+1), instead...)
 	}
@@ -615,14 +650,20 @@ func TestLiveHandshake(t *testing.T) {
 	}
 	n.get(t, "/v1/live").wantProblem(t, 426, "upgrade-required")
 	n.with(t, n.plain, "GET", "/v1/live", "", without(0)...).wantProblem(t, 426, "upgrade-required")
-	n.with(t, n.plain, "GET", "/v1/live", "", without(2, "Sec-WebSocket-Version: 8")...).wantProblem(t, 426, "upgrade-required")
-	n.with(t, n.plain, "GET", "/v1/live", "", without(3, "Sec-WebSocket-Key: abc")...).wantProblem(t, 400, "malformed-request")
+	n.with(t, n.plain, "GET", "/v1/live", "", without(2, "Sec-WebSocket-Version: 8")...).wantProblem(t, 426,
+		"upgrade-required")
+	n.with(t, n.plain, "GET", "/v1/live", "", without(3, "Sec-WebSocket-Key: abc")...).wantProblem(t, 400,
+		"malformed-request")
 	n.with(t, n.plain, "GET", "/v1/live?x=1", "", good...).wantProblem(t, 400, "malformed-request")
-	n.with(t, n.plain, "GET", "/v1/live", "", append(good, "Origin: https://bad.example")...).wantProblem(t, 403, "forbidden")
-	n.with(t, n.plain, "GET", "/v1/live/sse?store=a", "", "Origin: https://bad.example").wantProblem(t, 403, "forbidden")
-	n.with(t, n.plain, "GET", "/v1/live", "", append(good, "Authorization: Bearer x")...).wantProblem(t, 401, "unauthorized")
+	n.with(t, n.plain, "GET", "/v1/live", "", append(good, "Origin: https://bad.example")...).wantProblem(t,
+		403, "forbidden")
+	n.with(t, n.plain, "GET", "/v1/live/sse?store=a", "", "Origin: https://bad.example").wantProblem(t,
+		403, "forbidden")
+	n.with(t, n.plain, "GET", "/v1/live", "", append(good, "Authorization: Bearer x")...).wantProblem(t,
+		401, "unauthorized")
 	dialLive(t, n.api, "Origin: https://good.example")
-	if _, res := tryLive(t, n.api, "Sec-WebSocket-Protocol: shortline"); res.Header.Get("Sec-Websocket-Protocol") != "shortline" {
+	if _, res := tryLive(t, n.api,
+		"Sec-WebSocket-Protocol: shortline"); res.Header.Get("Sec-Websocket-Protocol") != "shortline" {
 		t.Error("the subprotocol that was offered is not taken")
 	}
 }
@@ -741,14 +782,17 @@ func TestLiveEvents(t *testing.T) {
 	t.Cleanup(secure.Close)
 	length := 0
 	for name, open := range map[string]func(query string, headers ...string) *stream{
-		"HTTP/1.1": func(query string, headers ...string) *stream { return openStream(t, n.plain, n.api+query, headers...) },
+		"HTTP/1.1": func(query string, headers ...string) *stream {
+			return openStream(t, n.plain, n.api+query, headers...)
+		},
 		"HTTP/2": func(query string, headers ...string) *stream {
 			return openStream(t, secure.Client(), secure.URL+query, headers...)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := open("/v1/live/sse?store=a&store=none&lat=1&lng=0", "Accept-Encoding: gzip")
-			if s.res.Proto[:6] != name[:6] || s.res.Header.Get("Shortline-Region") != "local" || s.res.Header.Get("Access-Control-Allow-Origin") == "" && name == "x" {
+			if s.res.Proto[:6] != name[:6] || s.res.Header.Get("Shortline-Region") != "local" ||
+				s.res.Header.Get("Access-Control-Allow-Origin") == "" && name == "x" {
 				t.Errorf("%s with %v", s.res.Proto, s.res.Header)
 			}
 			got := map[string]liveEvent{}
@@ -778,10 +822,14 @@ func TestLiveEvents(t *testing.T) {
 		})
 	}
 	n.do(t, "HEAD", "/v1/live/sse?store=a", "").want(t, 200)
-	for _, bad := range []string{"", "?x=1", "?lat=1", "?lat=1&lng=2&lat=1", "?radius=5", "?store=a&radius=5", "?store=%FF", "?lat=x&lng=2"} {
+	for _, bad := range []string{
+		"", "?x=1", "?lat=1", "?lat=1&lng=2&lat=1", "?radius=5", "?store=a&radius=5", "?store=%FF", "?lat=x&lng=2",
+	} {
 		n.get(t, "/v1/live/sse"+bad).wantProblem(t, 400, "malformed-request")
 	}
-	for _, bad := range []string{"?store=a+b", "?lat=1&lng=200", "?lat=1&lng=2&limit=0", "?store=" + strings.Join(manyIDs(201), "&store=")} {
+	for _, bad := range []string{
+		"?store=a+b", "?lat=1&lng=200", "?lat=1&lng=2&limit=0", "?store=" + strings.Join(manyIDs(201), "&store="),
+	} {
 		n.get(t, "/v1/live/sse"+bad, lenientRequest).wantProblem(t, 422, "invalid-request")
 	}
 }
@@ -819,7 +867,8 @@ func (elsewhere) Elsewhere(near *geo.Point) []edge.LiveRegion {
 func TestLiveDrain(t *testing.T) {
 	n := newTestNode(t, func(s *nodeSetup) { s.elsewhere = elsewhere{} })
 	n.put(t, shortline.Store{ID: "a", Name: "A"})
-	obedient, stubborn, events := dialLive(t, n.api), dialLive(t, n.api), openStream(t, n.plain, n.api+"/v1/live/sse?store=a")
+	obedient, stubborn, events := dialLive(t, n.api), dialLive(t, n.api),
+		openStream(t, n.plain, n.api+"/v1/live/sse?store=a")
 	stubborn.send(t, `{"op":"subscribe","lat":0,"lng":0}`)
 	stubborn.want(t, "subscribed")
 	obedient.send(t, `{"op":"ping"}`) // the handshake is answered before the connection is in the hub
@@ -846,7 +895,8 @@ func TestLiveDrain(t *testing.T) {
 	n.get(t, "/healthz").wantProblem(t, 503, "not-ready") // so that a balancer sends nobody else
 	n.get(t, "/v1/stores/a").want(t, 200)
 	_ = obedient.Close()
-	if e := stubborn.until(t, "the end", func(e liveEvent) bool { return e.closed != 0 }); e.closed != 1001 || e.closedBy == "" {
+	if e := stubborn.until(t, "the end", func(e liveEvent) bool { return e.closed != 0 }); e.closed != 1001 ||
+		e.closedBy == "" {
 		t.Errorf("the one that stays is closed with %d %q", e.closed, e.closedBy)
 	}
 	if err := n.served(); err != nil {

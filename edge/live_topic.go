@@ -25,7 +25,8 @@ type storeMove struct {
 
 func (c *liveChanges) add(before, after *record) {
 	c.stores = append(c.stores, after.id)
-	m := storeMove{from: geo.Point{Lat: before.lat, Lng: before.lng}, to: geo.Point{Lat: after.lat, Lng: after.lng}, was: before.attrs != nil, is: after.attrs != nil}
+	m := storeMove{from: geo.Point{Lat: before.lat, Lng: before.lng}, to: geo.Point{Lat: after.lat, Lng: after.lng},
+		was: before.attrs != nil, is: after.attrs != nil}
 	if m.was != m.is || m.is && m.from != m.to {
 		c.moves = append(c.moves, m)
 	}

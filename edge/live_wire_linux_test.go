@@ -41,7 +41,9 @@ func TestLiveKernelMemory(t *testing.T) {
 		}
 	}
 	var unsent int
-	if cerr := wire.raw.Control(func(fd uintptr) { unsent, err = unix.IoctlGetInt(int(fd), unix.SIOCOUTQNSD) }); cerr != nil || err != nil {
+	if cerr := wire.raw.Control(func(fd uintptr) {
+		unsent, err = unix.IoctlGetInt(int(fd), unix.SIOCOUTQNSD)
+	}); cerr != nil || err != nil {
 		t.Fatal(cerr, err)
 	}
 	if unsent < unsentBuffer/2 || unsent > 2*unsentBuffer {

@@ -49,7 +49,8 @@ func (b *box) circle() (geo.Point, geo.Metres) {
 	// Along a parallel the distance grows with the difference in longitude, and along a meridian at most 90 degrees away it is greatest
 	// at one of the ends: the farthest point is a corner.
 	east := wrapLongitude(centre.Lng + width/2)
-	return centre, max(geo.Distance(centre, geo.Point{Lat: b.south, Lng: east}), geo.Distance(centre, geo.Point{Lat: b.north, Lng: east})) + 1
+	return centre, max(geo.Distance(centre, geo.Point{Lat: b.south, Lng: east}),
+		geo.Distance(centre, geo.Point{Lat: b.north, Lng: east})) + 1
 }
 
 func wrapLongitude(lng float64) float64 {
@@ -132,7 +133,8 @@ func (s *Server) writeMap(stores []*slot, complete bool, at time.Time) []byte {
 		if l.known() {
 			wait = l.waitS
 		}
-		records, waits, usual, open = append(records, rec), append(waits, wait), append(usual, l.Basis == insight.UsualAlone), append(open, o)
+		records, waits, usual, open = append(records, rec), append(waits, wait),
+			append(usual, l.Basis == insight.UsualAlone), append(open, o)
 	}
 	column := func(name string, entry func(i int)) {
 		out = append(append(append(out, `,"`...), name...), `":[`...)

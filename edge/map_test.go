@@ -24,26 +24,31 @@ type mapAnswer struct {
 func TestMapHasTheStoresOfTheBox(t *testing.T) {
 	n := newTestNode(t)
 	stores := someStores(2000)
-	stores = append(stores, shortline.Store{ID: "pole", Name: "P", Lat: 90, Lng: 12}, shortline.Store{ID: "south", Name: "S", Lat: -90, Lng: -40},
-		shortline.Store{ID: "east", Name: "E", Lat: -18, Lng: 179.9}, shortline.Store{ID: "west", Name: "W", Lat: -18, Lng: -179.9})
+	stores = append(stores, shortline.Store{ID: "pole", Name: "P", Lat: 90, Lng: 12},
+		shortline.Store{ID: "south", Name: "S", Lat: -90, Lng: -40},
+		shortline.Store{ID: "east", Name: "E", Lat: -18, Lng: 179.9},
+		shortline.Store{ID: "west", Name: "W", Lat: -18, Lng: -179.9})
 	n.load(t, stores)
 	byID := map[string]shortline.Store{}
 	for _, s := range stores {
 		byID[string(s.ID)] = s
 	}
 	for _, b := range [][4]float64{
-		{-180, -90, 180, 90}, {0, 0, 10, 10}, {-10, 40, 30, 60}, {179, -19, -179, -17}, {170, -90, -100, 90}, {-180, 80, 180, 90}, {-100, -90, 100, -60}, {-90, -5, 90, 5}, {10, 10, -10, 20}, {5, 5, 5, 5},
+		{-180, -90, 180, 90}, {0, 0, 10, 10}, {-10, 40, 30, 60}, {179, -19, -179, -17}, {170, -90, -100, 90},
+		{-180, 80, 180, 90}, {-100, -90, 100, -60}, {-90, -5, 90, 5}, {10, 10, -10, 20}, {5, 5, 5, 5},
 		{-0.001, 0, 0.001, 90}, {-180, 0, 0, 0.5},
 	} {
 		var a mapAnswer
 		n.get(t, fmt.Sprintf("/v1/map?bbox=%v,%v,%v,%v", b[0], b[1], b[2], b[3])).want(t, 200).json(t, &a)
 		want := 0
 		for _, s := range byID {
-			if s.Lat >= b[1] && s.Lat <= b[3] && (b[0] <= b[2] && s.Lng >= b[0] && s.Lng <= b[2] || b[0] > b[2] && (s.Lng >= b[0] || s.Lng <= b[2])) {
+			if s.Lat >= b[1] && s.Lat <= b[3] &&
+				(b[0] <= b[2] && s.Lng >= b[0] && s.Lng <= b[2] || b[0] > b[2] && (s.Lng >= b[0] || s.Lng <= b[2])) {
 				want++
 			}
 		}
-		if !a.Complete || len(a.IDs) != want || len(a.Lat) != want || len(a.Lng) != want || len(a.WaitS) != want || len(a.Open) != want {
+		if !a.Complete || len(a.IDs) != want || len(a.Lat) != want || len(a.Lng) != want || len(a.WaitS) != want ||
+			len(a.Open) != want {
 			t.Errorf("%v: %d stores (complete: %v), want %d", b, len(a.IDs), a.Complete, want)
 			continue
 		}
@@ -65,7 +70,8 @@ func TestMapHasTheStoresOfTheBox(t *testing.T) {
 		t.Errorf("more stores than the limit: %d, complete %v", len(a.IDs), a.Complete)
 	}
 	for path, status := range map[string]int{
-		"/v1/map?limit=0": 422, "/v1/map?limit=x": 400, "/v1/map?limit=100001": 422, "/v1/map?bbox=1": 400, "/v1/map?bbox=0,0,1,91": 422, "/v1/map?limit=1&limit=1": 400, "/v1/map?zoom=1": 400,
+		"/v1/map?limit=0": 422, "/v1/map?limit=x": 400, "/v1/map?limit=100001": 422, "/v1/map?bbox=1": 400,
+		"/v1/map?bbox=0,0,1,91": 422, "/v1/map?limit=1&limit=1": 400, "/v1/map?zoom=1": 400,
 	} {
 		n.get(t, path).want(t, status)
 	}
@@ -73,7 +79,8 @@ func TestMapHasTheStoresOfTheBox(t *testing.T) {
 
 func TestMapShowsWaits(t *testing.T) {
 	n := newTestNode(t)
-	n.put(t, shortline.Store{ID: "a", Name: "A", Lat: 1, Lng: 1, Hours: "24/7", Timezone: "Europe/Berlin", ServiceS: 30})
+	n.put(t,
+		shortline.Store{ID: "a", Name: "A", Lat: 1, Lng: 1, Hours: "24/7", Timezone: "Europe/Berlin", ServiceS: 30})
 	n.put(t, shortline.Store{ID: "b", Name: "B", Lat: 1.5, Lng: 1.123456789})
 	n.report(t, "a", `{"length":4}`)
 	var a mapAnswer
@@ -83,7 +90,8 @@ func TestMapShowsWaits(t *testing.T) {
 		at[id] = i
 	}
 	i, j := at["a"], at["b"]
-	if len(a.IDs) != 2 || len(a.Usual) != 2 || a.Usual[i] || a.WaitS[i] == nil || *a.WaitS[i] != 120 || a.Open[i] == nil || !*a.Open[i] || a.WaitS[j] != nil || a.Open[j] != nil || a.Lng[j] != 1.12346 {
+	if len(a.IDs) != 2 || len(a.Usual) != 2 || a.Usual[i] || a.WaitS[i] == nil || *a.WaitS[i] != 120 ||
+		a.Open[i] == nil || !*a.Open[i] || a.WaitS[j] != nil || a.Open[j] != nil || a.Lng[j] != 1.12346 {
 		t.Errorf("%+v", a)
 	}
 	n.write(t, "DELETE", "/v1/stores/a", "").want(t, 204)
@@ -99,7 +107,9 @@ func BenchmarkMapHandler(b *testing.B) {
 	random := rand.New(rand.NewPCG(7, 8))
 	stores := make([]shortline.Store, 25_000)
 	for i := range stores {
-		stores[i] = shortline.Store{ID: shortline.StoreID(fmt.Sprintf("store-%06d", i)), Name: fmt.Sprintf("Corner of %d", i), Lat: math.Asin(2*random.Float64()-1) * 180 / math.Pi, Lng: random.Float64()*360 - 180,
+		stores[i] = shortline.Store{ID: shortline.StoreID(fmt.Sprintf("store-%06d", i)),
+			Name: fmt.Sprintf("Corner of %d", i), Lat: math.Asin(2*random.Float64()-1) * 180 / math.Pi,
+			Lng:      random.Float64()*360 - 180,
 			Timezone: "America/New_York", Hours: "Mo-Fr 06:00-21:00; Sa-Su 07:00-20:00"}
 	}
 	n.load(b, stores)

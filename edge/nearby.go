@@ -131,7 +131,8 @@ func appendFields(b []byte, f *found, q *nearbyQuery, now time.Time) []byte {
 		for _, m := range [...]struct {
 			field      fieldMask
 			name, text string
-		}{{fieldOpen, textOpen, o.open}, {fieldOpensAt, textOpensAt, o.opens}, {fieldClosesAt, textClosesAt, o.closes}} {
+		}{{fieldOpen, textOpen, o.open}, {fieldOpensAt, textOpensAt, o.opens},
+			{fieldClosesAt, textClosesAt, o.closes}} {
 			if fields&m.field != 0 {
 				b = append(append(b, m.name...), m.text...)
 			}

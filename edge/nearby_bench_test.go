@@ -37,8 +37,11 @@ func BenchmarkNearbyHandler(b *testing.B) {
 	stores := make([]shortline.Store, 100_000)
 	for i := range stores {
 		c := cities[random.IntN(len(cities))]
-		stores[i] = shortline.Store{ID: shortline.StoreID(fmt.Sprintf("store-%06d", i)), Name: fmt.Sprintf("Corner of %d", i), Brand: "Bean", Lat: c.lat + random.NormFloat64()/5, Lng: c.lng + random.NormFloat64()/5,
-			Address: &shortline.Address{Street: "1 Way", City: "Town", Postcode: "10111", Country: "US"}, Timezone: "America/New_York", Hours: "Mo-Fr 06:00-21:00; Sa-Su 07:00-20:00", Tags: []string{"wifi"}}
+		stores[i] = shortline.Store{ID: shortline.StoreID(fmt.Sprintf("store-%06d", i)),
+			Name: fmt.Sprintf("Corner of %d", i), Brand: "Bean", Lat: c.lat + random.NormFloat64()/5,
+			Lng:      c.lng + random.NormFloat64()/5,
+			Address:  &shortline.Address{Street: "1 Way", City: "Town", Postcode: "10111", Country: "US"},
+			Timezone: "America/New_York", Hours: "Mo-Fr 06:00-21:00; Sa-Su 07:00-20:00", Tags: []string{"wifi"}}
 	}
 	n.load(b, stores)
 	n.clock.advance(10 * time.Hour) // afternoon in New York
@@ -57,7 +60,8 @@ func BenchmarkNearbyHandler(b *testing.B) {
 			requests := make([]*http.Request, 1000)
 			for i := range requests {
 				at := cities[random.IntN(len(cities))]
-				requests[i] = httptest.NewRequest(http.MethodGet, fmt.Sprintf("/v1/nearby?lat=%.5f&lng=%.5f%s", at.lat+random.NormFloat64()/10, at.lng+random.NormFloat64()/10, c.more), nil)
+				requests[i] = httptest.NewRequest(http.MethodGet, fmt.Sprintf("/v1/nearby?lat=%.5f&lng=%.5f%s",
+					at.lat+random.NormFloat64()/10, at.lng+random.NormFloat64()/10, c.more), nil)
 				requests[i].RemoteAddr = "127.0.0.1:1" // whose requests are not counted against a limit
 			}
 			handler, w := n.server.Handler(), &discard{header: http.Header{}}
@@ -88,7 +92,9 @@ func (n *testNode) reportOld(b *testing.B, stores []shortline.Store, random *ran
 	var past []shortline.Rollup
 	for h := range 4 * 7 * 24 {
 		length := int64(h % 24)
-		past = append(past, shortline.Rollup{Hour: n.clock.Now().Add(-time.Duration(h+1) * time.Hour).Truncate(time.Hour), Samples: 10, Sum: 10 * length, SumSq: 10 * length * length})
+		past = append(past,
+			shortline.Rollup{Hour: n.clock.Now().Add(-time.Duration(h+1) * time.Hour).Truncate(time.Hour), Samples: 10,
+				Sum: 10 * length, SumSq: 10 * length * length})
 	}
 	habit, ok := insight.NewHabit(past, time.UTC, n.clock.Now())
 	if !ok {
@@ -98,8 +104,10 @@ func (n *testNode) reportOld(b *testing.B, stores []shortline.Store, random *ran
 		var write replication.Write
 		for k := i; k < i+5000; k += 2 {
 			length, at := random.IntN(12), n.clock.Now().Add(-time.Duration(random.IntN(4*3600))*time.Second)
-			write.Items = append(write.Items, replication.Item{Queue: &shortline.QueueUpdate{ID: stores[k].ID, Length: &length, ObservedAt: at}})
-			write.Items = append(write.Items, replication.Item{Usual: &shortline.UsualUpdate{ID: stores[k].ID, Usual: habit[:], At: n.clock.Now()}})
+			write.Items = append(write.Items,
+				replication.Item{Queue: &shortline.QueueUpdate{ID: stores[k].ID, Length: &length, ObservedAt: at}})
+			write.Items = append(write.Items,
+				replication.Item{Usual: &shortline.UsualUpdate{ID: stores[k].ID, Usual: habit[:], At: n.clock.Now()}})
 		}
 		var err error
 		if _, token, err = n.store.Commit(b.Context(), []replication.Write{write}); err != nil {

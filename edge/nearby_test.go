@@ -76,7 +76,9 @@ func someStores(count int) []shortline.Store {
 	random := rand.New(rand.NewPCG(1, 2))
 	stores := make([]shortline.Store, count)
 	for i := range stores {
-		s := shortline.Store{ID: shortline.StoreID(fmt.Sprintf("s-%04d", random.IntN(9000)*10+i%10)), Name: fmt.Sprintf("Store %d", i)}
+		s := shortline.Store{
+			ID: shortline.StoreID(fmt.Sprintf("s-%04d", random.IntN(9000)*10+i%10)), Name: fmt.Sprintf("Store %d", i),
+		}
 		switch i % 4 {
 		case 0:
 			s.Lat, s.Lng = 51.5+random.NormFloat64()/10, random.NormFloat64()/10
@@ -89,7 +91,9 @@ func someStores(count int) []shortline.Store {
 		}
 		stores[i] = s
 	}
-	return slices.CompactFunc(slices.SortedFunc(slices.Values(stores), func(a, b shortline.Store) int { return cmp.Compare(a.ID, b.ID) }),
+	return slices.CompactFunc(slices.SortedFunc(slices.Values(stores), func(a, b shortline.Store) int {
+		return cmp.Compare(a.ID, b.ID)
+	}),
 		func(a, b shortline.Store) bool { return a.ID == b.ID })
 }
 
@@ -97,7 +101,9 @@ func someStores(count int) []shortline.Store {
 func around(stores []shortline.Store, lat, lng, radius float64) []shortline.Store {
 	d := func(s shortline.Store) float64 { return haversine(lat, lng, s.Lat, s.Lng) }
 	in := slices.DeleteFunc(slices.Clone(stores), func(s shortline.Store) bool { return d(s) > radius })
-	slices.SortFunc(in, func(a, b shortline.Store) int { return cmp.Or(cmp.Compare(d(a), d(b)), cmp.Compare(a.ID, b.ID)) })
+	slices.SortFunc(in, func(a, b shortline.Store) int {
+		return cmp.Or(cmp.Compare(d(a), d(b)), cmp.Compare(a.ID, b.ID))
+	})
 	return in
 }
 
@@ -162,7 +168,8 @@ func TestNearbyOrder(t *testing.T) {
 		for i, s := range around(stores, 51.5, 0, 50_000)[:100] {
 			if d := haversine(51.5, 0, s.Lat, s.Lng); d > 1 {
 				for within, metres := range map[bool]float64{true: d + 0.001, false: d - 0.001} {
-					got := n.nearby(t, "lat", "51.5", "lng", "0", "limit", "100", "fields", "id", "radius", fmt.Sprintf("%.6f", metres))
+					got := n.nearby(t, "lat", "51.5", "lng", "0", "limit", "100", "fields", "id", "radius",
+						fmt.Sprintf("%.6f", metres))
 					if slices.Contains(got.ids(), string(s.ID)) != within {
 						t.Errorf("store %d, %v m away, within %v m: %v", i, d, metres, !within)
 					}
@@ -179,12 +186,15 @@ func TestNearbyOrder(t *testing.T) {
 
 // detailed makes three stores in a row that differ in what filters look at.
 func detailed(t *testing.T, n *testNode) {
-	n.put(t, shortline.Store{ID: "a", Name: "Ä \"quoted\" <b>\u2028x", Brand: "Bean & Co", Lat: 10, Lng: 20, Timezone: "Europe/London", Hours: "Mo-Fr 08:00-18:00",
+	n.put(t, shortline.Store{ID: "a", Name: "Ä \"quoted\" <b>\u2028x", Brand: "Bean & Co", Lat: 10, Lng: 20,
+		Timezone: "Europe/London", Hours: "Mo-Fr 08:00-18:00",
 		Tags: []string{"wifi", "drive"}, Address: &shortline.Address{Street: "1 Way", City: "Town"}, ServiceS: 30})
-	n.put(t, shortline.Store{ID: "b", Name: "B", Brand: "bean & co", Lat: 10, Lng: 20.001, Timezone: "America/New_York", Hours: "Mo-Fr 08:00-18:00", Tags: []string{"wifi"}})
+	n.put(t, shortline.Store{ID: "b", Name: "B", Brand: "bean & co", Lat: 10, Lng: 20.001, Timezone: "America/New_York",
+		Hours: "Mo-Fr 08:00-18:00", Tags: []string{"wifi"}})
 	n.put(t, shortline.Store{ID: "c", Name: "C", Brand: "Other", Lat: 10, Lng: 20.002, Tags: []string{"drive"}})
 	n.put(t, shortline.Store{ID: "d", Name: "D", Lat: 10, Lng: 20.003, Hours: "24/7"})
-	n.write(t, http.MethodPost, "/v1/queues", `{"updates":[{"id":"a","length":10},{"id":"b","length":2},{"id":"c","length":0}]}`).want(t, http.StatusOK)
+	n.write(t, http.MethodPost, "/v1/queues",
+		`{"updates":[{"id":"a","length":10},{"id":"b","length":2},{"id":"c","length":0}]}`).want(t, http.StatusOK)
 }
 
 func TestNearbyMembers(t *testing.T) {
@@ -197,7 +207,8 @@ func TestNearbyMembers(t *testing.T) {
 	}
 	a, b, c, d := got.Stores[0], got.Stores[1], got.Stores[2], got.Stores[3]
 	wait, high := shortline.Wait(10, 30)
-	if q := a.Queue; q == nil || q.Length != 10 || q.WaitS != wait || q.WaitHighS != high || q.UsualLength != nil || !q.UpdatedAt.Equal(morning) || q.AgeS != 3 {
+	if q := a.Queue; q == nil || q.Length != 10 || q.WaitS != wait || q.WaitHighS != high || q.UsualLength != nil ||
+		!q.UpdatedAt.Equal(morning) || q.AgeS != 3 {
 		t.Errorf("the queue of a is %+v", q)
 	}
 	if *a.Name != "Ä \"quoted\" <b>\u2028x" || *a.Address != (shortline.Address{Street: "1 Way", City: "Town"}) {
@@ -210,7 +221,8 @@ func TestNearbyMembers(t *testing.T) {
 		t.Errorf("no address is %+v, want an empty object", b.Address)
 	}
 	if a.Open == nil || !*a.Open || b.Open == nil || *b.Open || c.Open != nil || d.Open == nil || !*d.Open {
-		t.Errorf("open: %v %v %v %v, want true, false (04:00 there), null (no hours), true (round the clock)", a.Open, b.Open, c.Open, d.Open)
+		t.Errorf("open: %v %v %v %v, want true, false (04:00 there), null (no hours), true (round the clock)",
+			a.Open, b.Open, c.Open, d.Open)
 	}
 	if got.LagS < 0 || got.AsOf.IsZero() {
 		t.Errorf("lag_s %v, as_of %v", got.LagS, got.AsOf)
@@ -226,7 +238,8 @@ func TestNearbyMembers(t *testing.T) {
 		}
 	})
 	t.Run("fields", func(t *testing.T) {
-		for _, fields := range []string{"id", "name", "lat", "lng", "distance_m", "address", "open", "queue", "id,queue", "distance_m, id", "id,name,lat,lng,distance_m,address,open,queue", "opens_at", "closes_at,id"} {
+		for _, fields := range []string{"id", "name", "lat", "lng", "distance_m", "address", "open", "queue",
+			"id,queue", "distance_m, id", "id,name,lat,lng,distance_m,address,open,queue", "opens_at", "closes_at,id"} {
 			var raw struct{ Stores []map[string]json.RawMessage }
 			n.get(t, "/v1/nearby"+query("lat", "10", "lng", "20", "fields", fields)).want(t, 200).json(t, &raw)
 			want := strings.Split(strings.ReplaceAll(fields, " ", ""), ",")
@@ -267,7 +280,8 @@ func TestNearbyFilters(t *testing.T) {
 	}
 	t.Run("a minute later it is still right", func(t *testing.T) {
 		n.clock.advance(9 * time.Hour) // 18:00 in London, 13:00 in New York
-		if got := n.nearby(t, "lat", "10", "lng", "20", "open_now", "true"); !slices.Equal(got.ids(), []string{"b", "d"}) {
+		if got := n.nearby(t, "lat", "10", "lng", "20", "open_now", "true"); !slices.Equal(got.ids(),
+			[]string{"b", "d"}) {
 			t.Errorf("open at 18:00 are %v", got.ids())
 		}
 	})
@@ -281,7 +295,9 @@ func TestNearbyPages(t *testing.T) {
 	n.load(t, stay)
 	var moving []shortline.Store
 	for i := range 40 {
-		moving = append(moving, shortline.Store{ID: shortline.StoreID(fmt.Sprintf("moving-%02d", i)), Name: "M", Lat: 51.5, Lng: float64(i) / 40})
+		moving = append(moving, shortline.Store{
+			ID: shortline.StoreID(fmt.Sprintf("moving-%02d", i)), Name: "M", Lat: 51.5, Lng: float64(i) / 40,
+		})
 	}
 	n.load(t, moving[:20])
 	random := rand.New(rand.NewPCG(3, 4))
@@ -335,9 +351,12 @@ func TestNearbyCursorOfAnotherQuery(t *testing.T) {
 		t.Fatal("there is no second page")
 	}
 	base := "/v1/nearby" + query("cursor", *first.NextCursor)
-	for _, c := range []string{"lat=51.6&lng=0.25&radius=100km", "lat=51.5&lng=0.26&radius=100km", "lat=51.5&lng=0.25&radius=99km", "lat=51.5&lng=0.25&radius=100km&tag=x",
-		"lat=51.5&lng=0.25&radius=100km&brand=x", "lat=51.5&lng=0.25&radius=100km&open_now=true", "lat=51.5&lng=0.25&radius=100km&max_wait=0"} {
-		if p := n.get(t, base+"&"+c).wantProblem(t, 400, "malformed-request"); !slices.Equal(p.fields(), []string{"cursor"}) {
+	for _, c := range []string{"lat=51.6&lng=0.25&radius=100km", "lat=51.5&lng=0.26&radius=100km",
+		"lat=51.5&lng=0.25&radius=99km", "lat=51.5&lng=0.25&radius=100km&tag=x",
+		"lat=51.5&lng=0.25&radius=100km&brand=x", "lat=51.5&lng=0.25&radius=100km&open_now=true",
+		"lat=51.5&lng=0.25&radius=100km&max_wait=0"} {
+		if p := n.get(t, base+"&"+c).wantProblem(t, 400, "malformed-request"); !slices.Equal(p.fields(),
+			[]string{"cursor"}) {
 			t.Errorf("%s: the fields at fault are %v", c, p.fields())
 		}
 	}

@@ -128,12 +128,15 @@ func newTestNode(t testing.TB, setups ...func(*nodeSetup)) *testNode {
 	}
 	n.server, err = edge.New(setup.edge, edge.Deps{
 		Streets: setup.streets,
-		Catalog: catalog, Feed: follower, Writer: n.batcher, Details: n.store, Stores: n.store, Rollups: n.store, View: setup.view, GeoIP: setup.geoIP, Metrics: registry, Now: n.clock.Now, Elsewhere: setup.elsewhere, Operator: setup.operator, TLS: setup.tls, Audit: setup.audit})
+		Catalog: catalog, Feed: follower, Writer: n.batcher, Details: n.store, Stores: n.store, Rollups: n.store,
+		View: setup.view, GeoIP: setup.geoIP, Metrics: registry, Now: n.clock.Now, Elsewhere: setup.elsewhere,
+		Operator: setup.operator, TLS: setup.tls, Audit: setup.audit})
 	if err != nil {
 		t.Fatal(err)
 	}
 	n.run(t, &setup)
-	n.client, n.plain = &http.Client{Transport: &checkedTransport{t: t, node: n, next: newTransport(t)}, CheckRedirect: noRedirect}, &http.Client{Transport: newTransport(t), CheckRedirect: noRedirect}
+	n.client, n.plain = &http.Client{Transport: &checkedTransport{t: t, node: n, next: newTransport(t)},
+		CheckRedirect: noRedirect}, &http.Client{Transport: newTransport(t), CheckRedirect: noRedirect}
 	if setup.faults == nil {
 		if err := n.feed.Latest(t.Context(), time.Minute); err != nil {
 			t.Fatal(err)
@@ -496,7 +499,9 @@ func (s *faultyStore) Rows(ctx context.Context, ids []shortline.StoreID) ([]repl
 	return s.Store.Rows(ctx, ids)
 }
 
-func (s *faultyStore) Rollups(ctx context.Context, id shortline.StoreID, from, to time.Time) ([]shortline.Rollup, error) {
+func (s *faultyStore) Rollups(
+	ctx context.Context, id shortline.StoreID, from, to time.Time,
+) ([]shortline.Rollup, error) {
 	if err := s.rollups.strike(ctx); err != nil {
 		return nil, err
 	}
@@ -524,7 +529,9 @@ func (s *faultyStore) Snapshot(ctx context.Context, after shortline.StoreID, lim
 	return s.Store.Snapshot(ctx, after, limit)
 }
 
-func (s *faultyStore) Commit(ctx context.Context, writes []replication.Write) ([]replication.Result, replication.Token, error) {
+func (s *faultyStore) Commit(
+	ctx context.Context, writes []replication.Write,
+) ([]replication.Result, replication.Token, error) {
 	if err := s.before.strike(ctx); err != nil {
 		return nil, replication.Token{}, err
 	}

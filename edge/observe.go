@@ -49,7 +49,8 @@ func (s *Server) observe(next echo.HandlerFunc) echo.HandlerFunc {
 		}
 		s.metrics.done(r.Method, c.Path(), w.Status, time.Since(start))
 		if s.log.Enabled(r.Context(), slog.LevelDebug) {
-			s.log.DebugContext(r.Context(), "request", "request_id", id[0], "method", r.Method, "path", r.URL.Path, "status", w.Status, "bytes", w.Size, "seconds", time.Since(start).Seconds(), "client", c.RealIP())
+			s.log.DebugContext(r.Context(), "request", "request_id", id[0], "method", r.Method, "path", r.URL.Path,
+				"status", w.Status, "bytes", w.Size, "seconds", time.Since(start).Seconds(), "client", c.RealIP())
 		}
 		if err != nil && w.Committed && w.Status >= 400 {
 			linger(w.Writer, r)
@@ -78,7 +79,8 @@ func (s *Server) fail(c echo.Context, id string, err error) {
 	}
 	problem := asAPIError(err)
 	if problem.kind.status >= 500 {
-		s.log.ErrorContext(r.Context(), "request failed", "request_id", id, "method", r.Method, "path", r.URL.Path, "status", problem.kind.status, "err", err)
+		s.log.ErrorContext(r.Context(), "request failed", "request_id", id, "method", r.Method, "path", r.URL.Path,
+			"status", problem.kind.status, "err", err)
 	}
 	if c.Response().Committed {
 		return
@@ -99,7 +101,8 @@ var requestCounter atomic.Uint64
 
 // requestID returns the caller's id, if it is one that can stand in a log, or a new one, as a header value.
 func requestID(h http.Header) []string {
-	if given := h[headerRequestID]; len(given) == 1 && len(given[0]) > 0 && len(given[0]) <= 128 && strings.IndexFunc(given[0], notIDRune) < 0 {
+	if given := h[headerRequestID]; len(given) == 1 && len(given[0]) > 0 && len(given[0]) <= 128 &&
+		strings.IndexFunc(given[0], notIDRune) < 0 {
 		return given
 	}
 	prefix := requestPrefix()
@@ -133,13 +136,16 @@ type series struct {
 func newMetrics(r prometheus.Registerer, catalog *Catalog) *metrics {
 	m := &metrics{
 		requests: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "shortline_http_requests_total", Help: "Requests answered, by route and status."}, []string{"method", "route", "code"}),
+			Name: "shortline_http_requests_total", Help: "Requests answered, by route and status."},
+			[]string{"method", "route", "code"}),
 		seconds: prometheus.NewHistogramVec(prometheus.HistogramOpts{
 			Name: "shortline_http_request_seconds", Help: "Time to answer, by route.",
-			Buckets: []float64{.0001, .00025, .0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10}}, []string{"method", "route"}),
+			Buckets: []float64{.0001, .00025, .0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10}},
+			[]string{"method", "route"}),
 	}
 	m.waits = prometheus.NewHistogramVec(prometheus.HistogramOpts{
-		Name: "shortline_read_wait_seconds", Help: "How long reads waited for memory to have what their token or strong consistency asks for, by what came of it; those that had it at once are not counted.",
+		Name: "shortline_read_wait_seconds", Help: "How long reads waited for memory to have what their token or " +
+			"strong consistency asks for, by what came of it; those that had it at once are not counted.",
 		Buckets: []float64{.001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5}}, []string{"result"})
 	for _, result := range []string{"ok", "behind", "lost", "failed"} {
 		m.waits.WithLabelValues(result)
@@ -153,11 +159,16 @@ func newMetrics(r prometheus.Registerer, catalog *Catalog) *metrics {
 		})
 	}
 	r.MustRegister(m.requests, m.seconds, m.waits,
-		prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "shortline_http_requests_in_flight", Help: "Requests being answered."},
+		prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "shortline_http_requests_in_flight",
+			Help: "Requests being answered."},
 			func() float64 { return float64(m.inFlight.Load()) }),
 		gauge("shortline_stores", "Stores in the index.", func(st *state) float64 { return float64(st.stores.Load()) }),
-		gauge("shortline_queues", "Stores that have reported a queue.", func(st *state) float64 { return float64(st.queues.Load()) }),
-		gauge("shortline_index_bytes", "Memory of the geographic index.", func(st *state) float64 { return float64(st.index.MemoryBytes()) }),
+		gauge("shortline_queues", "Stores that have reported a queue.", func(st *state) float64 {
+			return float64(st.queues.Load())
+		}),
+		gauge("shortline_index_bytes", "Memory of the geographic index.", func(st *state) float64 {
+			return float64(st.index.MemoryBytes())
+		}),
 	)
 	return m
 }
@@ -192,7 +203,9 @@ func (m *metrics) done(method, route string, status int, d time.Duration) {
 	key := seriesKey{method, route, status}
 	v, ok := m.series.Load(key)
 	if !ok {
-		v, _ = m.series.LoadOrStore(key, &series{m.requests.WithLabelValues(method, route, strconv.Itoa(status)), m.seconds.WithLabelValues(method, route)})
+		v, _ = m.series.LoadOrStore(key, &series{
+			m.requests.WithLabelValues(method, route, strconv.Itoa(status)), m.seconds.WithLabelValues(method, route),
+		})
 	}
 	s := v.(*series)
 	m.answered.Add(1)

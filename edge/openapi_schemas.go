@@ -64,7 +64,9 @@ func jsonName(field reflect.StructField) string {
 func orNull(s *huma.Schema, members ...string) {
 	for _, name := range members {
 		p := s.Properties[name]
-		s.Properties[name] = &huma.Schema{Description: p.Description, OneOf: []*huma.Schema{{Ref: p.Ref}, {Type: "null"}}}
+		s.Properties[name] = &huma.Schema{
+			Description: p.Description, OneOf: []*huma.Schema{{Ref: p.Ref}, {Type: "null"}},
+		}
 	}
 }
 

@@ -52,10 +52,14 @@ func TestDocumentHasEveryRoute(t *testing.T) {
 		}
 	}
 	for _, call := range []string{
-		"GET /v1/nearby", "GET /v1/stores/x", "PUT /v1/stores/x", "DELETE /v1/stores/x", "POST /v1/stores:import", "GET /v1/stores/x/queue", "POST /v1/stores/x/queue", "POST /v1/queues",
-		"GET /v1/stores/x/stats", "GET /v1/stores/x/forecast", "GET /v1/accuracy", "GET /v1/heatmap", "GET /v1/route", "GET /v1/regions", "GET /v1/live", "GET /v1/live/sse", "GET /healthz",
-		"GET /admin/v1/keys", "POST /admin/v1/keys", "DELETE /admin/v1/keys/x", "GET /admin/v1/cluster", "POST /admin/v1/switchover", "POST /admin/v1/failover", "POST /admin/v1/pause",
-		"POST /admin/v1/resume", "GET /admin/v1/history", "POST /admin/v1/ack", "POST /admin/v1/regions/x/drain", "GET /admin/v1/regions/x/explain", "GET /metrics", "GET /livez", "GET /readyz",
+		"GET /v1/nearby", "GET /v1/stores/x", "PUT /v1/stores/x", "DELETE /v1/stores/x", "POST /v1/stores:import",
+		"GET /v1/stores/x/queue", "POST /v1/stores/x/queue", "POST /v1/queues",
+		"GET /v1/stores/x/stats", "GET /v1/stores/x/forecast", "GET /v1/accuracy", "GET /v1/heatmap", "GET /v1/route",
+		"GET /v1/regions", "GET /v1/live", "GET /v1/live/sse", "GET /healthz",
+		"GET /admin/v1/keys", "POST /admin/v1/keys", "DELETE /admin/v1/keys/x", "GET /admin/v1/cluster",
+		"POST /admin/v1/switchover", "POST /admin/v1/failover", "POST /admin/v1/pause",
+		"POST /admin/v1/resume", "GET /admin/v1/history", "POST /admin/v1/ack", "POST /admin/v1/regions/x/drain",
+		"GET /admin/v1/regions/x/explain", "GET /metrics", "GET /livez", "GET /readyz",
 	} {
 		method, path, _ := strings.Cut(call, " ")
 		rep := n.with(t, n.plain, method, path, "")
@@ -86,22 +90,33 @@ func TestDocumentNotices(t *testing.T) {
 		if sent != "" {
 			req.Header.Set("Content-Type", "application/json")
 		}
-		return doc.faults(req, []byte(sent), &http.Response{StatusCode: rep.status, Header: header, Request: req}, []byte(got))
+		return doc.faults(req, []byte(sent), &http.Response{StatusCode: rep.status, Header: header, Request: req},
+			[]byte(got))
 	}
 	for _, c := range []struct {
 		method, path, sent string
 		changes            [][2]string // in the answer
 	}{
-		{"GET", "/v1/nearby?lat=0&lng=0", "", [][2]string{{`"distance_m":0`, `"distance_m":"0"`}, {`"distance_m":0`, `"distance":0`}, {`"region":"local",`, ``}, {`"next_cursor":null`, `"next_cursor":7`},
-			{`"length":1`, `"length":-1`}, {`"length":1`, `"length":1.5`}, {`"usual_length":null,`, ``}, {`"name":"A"`, `"name":5`}, {`"open":null`, `"open":"no"`}, {`"address":{}`, `"address":[]`},
-			{`"updated_at":"2026`, `"updated_at":"x2026`}, {`"lag_s":`, `"lag_s":-1`}, {`{"stores"`, `{"extra":1,"stores"`}}},
+		{"GET", "/v1/nearby?lat=0&lng=0", "",
+			[][2]string{{`"distance_m":0`, `"distance_m":"0"`}, {`"distance_m":0`, `"distance":0`},
+				{`"region":"local",`, ``}, {`"next_cursor":null`, `"next_cursor":7`},
+				{`"length":1`, `"length":-1`}, {`"length":1`, `"length":1.5`}, {`"usual_length":null,`, ``},
+				{`"name":"A"`, `"name":5`}, {`"open":null`, `"open":"no"`}, {`"address":{}`, `"address":[]`},
+				{`"updated_at":"2026`, `"updated_at":"x2026`}, {`"lag_s":`, `"lag_s":-1`},
+				{`{"stores"`, `{"extra":1,"stores"`}}},
 		{"GET", "/v1/nearby?lat=0&lng=0&limit=1", "", [][2]string{{`"name":"A",`, ``}, {`"age_s"`, `"x":1,"age_s"`}}},
 		{"GET", "/v1/nearby?lat=9&lng=9", "", [][2]string{{`"stores":[]`, `"stores":null`}}},
 		{"GET", "/v1/nearby?lat=0&lng=0&fields=id,queue", "", [][2]string{{`"a"`, `1`}, {`"length":1,`, ``}}},
-		{"GET", "/v1/stores/a", "", [][2]string{{`"name":"A",`, ``}, {`"lat":0`, `"lat":null`}, {`"lat":0`, `"latitude":0`}, {`"tags":["t"]`, `"tags":"t"`}, {`"id":"a"`, `"id":"a b"`}}},
-		{"GET", "/v1/stores/a/queue", "", [][2]string{{`"length":1`, `"length":true`}, {`"age_s":`, `"age":`}, {`"wait_s":60,`, ``}}},
-		{"POST", "/v1/stores/a/queue", `{"length":2}`, [][2]string{{`"applied":true,`, ``}, {`"clamped":false`, `"clamped":0`}}},
-		{"POST", "/v1/queues", `{"updates":[{"id":"a","length":2},{"id":"none","length":2}]}`, [][2]string{{`"results":[`, `"results":[7,`}, {`"applied":true,`, ``}, {`"status":404`, `"status":"404"`}, {`"id":"none",`, ``}}},
+		{"GET", "/v1/stores/a", "",
+			[][2]string{{`"name":"A",`, ``}, {`"lat":0`, `"lat":null`}, {`"lat":0`, `"latitude":0`},
+				{`"tags":["t"]`, `"tags":"t"`}, {`"id":"a"`, `"id":"a b"`}}},
+		{"GET", "/v1/stores/a/queue", "",
+			[][2]string{{`"length":1`, `"length":true`}, {`"age_s":`, `"age":`}, {`"wait_s":60,`, ``}}},
+		{"POST", "/v1/stores/a/queue", `{"length":2}`,
+			[][2]string{{`"applied":true,`, ``}, {`"clamped":false`, `"clamped":0`}}},
+		{"POST", "/v1/queues", `{"updates":[{"id":"a","length":2},{"id":"none","length":2}]}`,
+			[][2]string{{`"results":[`, `"results":[7,`}, {`"applied":true,`, ``}, {`"status":404`, `"status":"404"`},
+				{`"id":"none",`, ``}}},
 		{"GET", "/v1/stores/none", "", [][2]string{{`"status":404`, `"status":"404"`}, {`"title":`, `"titel":`}}},
 		{"GET", "/healthz", "", [][2]string{{`"status":"ok"`, `"status":1`}}},
 	} {
@@ -134,13 +149,16 @@ func TestDocumentNotices(t *testing.T) {
 		}
 	}
 	ok := n.get(t, "/v1/nearby?lat=0&lng=0")
-	for _, path := range []string{"/v1/nearby?lat=91&lng=0", "/v1/nearby?lng=0", "/v1/nearby?lat=0&lng=0&limit=101", "/v1/nearby?lat=0&lng=0&sort=name", "/v1/nearby?lat=0&lng=0&what=1"} {
+	for _, path := range []string{"/v1/nearby?lat=91&lng=0", "/v1/nearby?lng=0", "/v1/nearby?lat=0&lng=0&limit=101",
+		"/v1/nearby?lat=0&lng=0&sort=name", "/v1/nearby?lat=0&lng=0&what=1"} {
 		if len(check("GET", path, "", ok, ok.header, string(ok.body))) == 0 {
 			t.Errorf("the request %s goes unnoticed", path)
 		}
 	}
 	wrote := n.write(t, "POST", "/v1/stores/a/queue", `{"length":2}`)
-	for _, sent := range []string{`{"length":"2"}`, `{"length":-2}`, `{"size":2}`, `{"length":2,"observed_at":"now"}`, `[]`} {
+	for _, sent := range []string{
+		`{"length":"2"}`, `{"length":-2}`, `{"size":2}`, `{"length":2,"observed_at":"now"}`, `[]`,
+	} {
 		if len(check("POST", "/v1/stores/a/queue", sent, wrote, wrote.header, string(wrote.body))) == 0 {
 			t.Errorf("the body %s goes unnoticed", sent)
 		}
@@ -156,7 +174,8 @@ func TestDocsPage(t *testing.T) {
 	if got := rep.header.Get("Content-Type"); got != "text/html; charset=utf-8" {
 		t.Errorf("Content-Type is %q", got)
 	}
-	if got := rep.header.Get("Content-Security-Policy"); !strings.Contains(got, "default-src 'none'") || strings.Contains(got, "http") || strings.Contains(got, "*") {
+	if got := rep.header.Get("Content-Security-Policy"); !strings.Contains(got, "default-src 'none'") ||
+		strings.Contains(got, "http") || strings.Contains(got, "*") {
 		t.Errorf("Content-Security-Policy is %q", got)
 	}
 	page := string(rep.body)

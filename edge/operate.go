@@ -71,38 +71,60 @@ type HistoryAnswer struct {
 
 // operateRoutes are the calls of operators.
 func (s *Server) operateRoutes(guard echo.MiddlewareFunc) []route {
-	problems := []problemKind{kindMalformed, kindInvalid, kindTooLarge, kindMedia, kindRefused, kindNoLeader, kindUnknown}
-	region := &huma.Param{Name: "region", In: "path", Required: true, Schema: &huma.Schema{Type: huma.TypeString}, Description: "A region's name"}
-	verb := func(path string, name regions.VerbName, summary, description string, body any, params ...*huma.Param) route {
+	problems := []problemKind{
+		kindMalformed, kindInvalid, kindTooLarge, kindMedia, kindRefused, kindNoLeader, kindUnknown,
+	}
+	region := &huma.Param{Name: "region", In: "path", Required: true, Schema: &huma.Schema{Type: huma.TypeString},
+		Description: "A region's name"}
+	verb := func(
+		path string, name regions.VerbName, summary, description string, body any, params ...*huma.Param,
+	) route {
 		in := jsonBody(body)
 		_, optional := body.(VerbBody)
 		in.Required = !optional
-		return route{http.MethodPost, path, guard(bare(s.verb(name))), operation{id: string(name), tag: "Regions", summary: summary, description: description,
-			params: params, body: in, scope: shortline.ScopeAdmin, answer: regions.Outcome{}, problems: problems}}
+		return route{http.MethodPost, path, guard(bare(s.verb(name))),
+			operation{id: string(name), tag: "Regions", summary: summary, description: description,
+				params: params, body: in, scope: shortline.ScopeAdmin, answer: regions.Outcome{}, problems: problems}}
 	}
 	read := []problemKind{kindMalformed, kindNoLeader}
 	return []route{
-		{http.MethodGet, "/admin/v1/cluster", guard(bare(s.cluster)), operation{id: "cluster", tag: "Regions", summary: "All regions as the control plane has them",
-			description: "Who is primary, who confirms writes, what each database says, what is under way, and what would happen if the primary region failed now.",
-			scope:       shortline.ScopeAdmin, answer: regions.Cluster{}, problems: read}},
-		{http.MethodGet, "/admin/v1/regions/:region/explain", guard(bare(s.explain)), operation{id: "explainRegion", tag: "Regions", summary: "Why a region can or cannot be primary now",
-			params: []*huma.Param{region}, scope: shortline.ScopeAdmin, answer: regions.Explanation{}, problems: append(read, kindNotFound)}},
-		{http.MethodGet, "/admin/v1/history", guard(bare(s.history)), operation{id: "regionHistory", tag: "Regions", summary: "What happened to the regions, newest first",
-			scope: shortline.ScopeAdmin, answer: HistoryAnswer{}, problems: read}},
-		{http.MethodGet, "/admin/v1/settings", guard(bare(s.settings)), operation{id: "settings", tag: "Regions", summary: "Settings of every region's PostgreSQL",
-			description: "Those that were changed for all regions, and those of which a standby needs as much as the primary.",
-			scope:       shortline.ScopeAdmin, answer: regions.SettingsAnswer{}, problems: append(read, kindRefused)}},
-		{http.MethodPost, "/admin/v1/settings", guard(bare(s.settings)), operation{id: "changeSettings", tag: "Regions", summary: "Change settings of every region's PostgreSQL",
-			description: "Does the next step, in the order that leaves every standby able to take over. Send the same again until `did` is empty.",
-			body:        jsonBody(SettingsBody{}), scope: shortline.ScopeAdmin, answer: regions.SettingsAnswer{}, problems: problems}},
-		verb("/admin/v1/regions/:region/drain", regions.VerbDrain, "Take a region out of service", "Its clients are sent elsewhere, it stops confirming writes, and then it is drained.", VerbBody{}, region),
-		verb("/admin/v1/regions/:region/undrain", regions.VerbUndrain, "Put a region back into service", "Also lets a region become primary again that came back from a failure.", VerbBody{}, region),
-		verb("/admin/v1/regions/:region/rebuild", regions.VerbRebuild, "Copy the database of a standby region anew", "Answers once it has begun; the cluster shows how far it is.", VerbBody{}, region),
-		verb("/admin/v1/switchover", regions.VerbSwitchover, "Move the primary to another region, without loss", "Answers once it has begun; its end is in the history.", SwitchoverBody{}),
-		verb("/admin/v1/failover", regions.VerbFailover, "Make another region primary while the old one is gone", "Answers once it has begun; its end is in the history.", FailoverBody{}),
+		{http.MethodGet, "/admin/v1/cluster", guard(bare(s.cluster)),
+			operation{id: "cluster", tag: "Regions", summary: "All regions as the control plane has them",
+				description: "Who is primary, who confirms writes, what each database says, what is under way, " +
+					"and what would happen if the primary region failed now.",
+				scope: shortline.ScopeAdmin, answer: regions.Cluster{}, problems: read}},
+		{http.MethodGet, "/admin/v1/regions/:region/explain", guard(bare(s.explain)),
+			operation{id: "explainRegion", tag: "Regions", summary: "Why a region can or cannot be primary now",
+				params: []*huma.Param{region}, scope: shortline.ScopeAdmin, answer: regions.Explanation{},
+				problems: append(read, kindNotFound)}},
+		{http.MethodGet, "/admin/v1/history", guard(bare(s.history)),
+			operation{id: "regionHistory", tag: "Regions", summary: "What happened to the regions, newest first",
+				scope: shortline.ScopeAdmin, answer: HistoryAnswer{}, problems: read}},
+		{http.MethodGet, "/admin/v1/settings", guard(bare(s.settings)),
+			operation{id: "settings", tag: "Regions", summary: "Settings of every region's PostgreSQL",
+				description: "Those that were changed for all regions, and those of which a standby needs as much " +
+					"as the primary.",
+				scope: shortline.ScopeAdmin, answer: regions.SettingsAnswer{}, problems: append(read, kindRefused)}},
+		{http.MethodPost, "/admin/v1/settings", guard(bare(s.settings)),
+			operation{id: "changeSettings", tag: "Regions", summary: "Change settings of every region's PostgreSQL",
+				description: "Does the next step, in the order that leaves every standby able to take over. " +
+					"Send the same again until `did` is empty.",
+				body: jsonBody(SettingsBody{}), scope: shortline.ScopeAdmin, answer: regions.SettingsAnswer{},
+				problems: problems}},
+		verb("/admin/v1/regions/:region/drain", regions.VerbDrain, "Take a region out of service",
+			"Its clients are sent elsewhere, it stops confirming writes, and then it is drained.", VerbBody{}, region),
+		verb("/admin/v1/regions/:region/undrain", regions.VerbUndrain, "Put a region back into service",
+			"Also lets a region become primary again that came back from a failure.", VerbBody{}, region),
+		verb("/admin/v1/regions/:region/rebuild", regions.VerbRebuild, "Copy the database of a standby region anew",
+			"Answers once it has begun; the cluster shows how far it is.", VerbBody{}, region),
+		verb("/admin/v1/switchover", regions.VerbSwitchover, "Move the primary to another region, without loss",
+			"Answers once it has begun; its end is in the history.", SwitchoverBody{}),
+		verb("/admin/v1/failover", regions.VerbFailover, "Make another region primary while the old one is gone",
+			"Answers once it has begun; its end is in the history.", FailoverBody{}),
 		verb("/admin/v1/pause", regions.VerbPause, "Let no failover happen by itself", "", VerbBody{}),
 		verb("/admin/v1/resume", regions.VerbResume, "Let failovers happen by themselves again", "", VerbBody{}),
-		verb("/admin/v1/ack", regions.VerbAck, "Acknowledge the last automatic failover, so that another may come", "", VerbBody{}),
+		verb("/admin/v1/ack", regions.VerbAck, "Acknowledge the last automatic failover, so that another may come",
+			"", VerbBody{}),
 	}
 }
 
@@ -121,7 +143,10 @@ func (s *Server) verb(name regions.VerbName) echo.HandlerFunc {
 		case errors.As(err, &rule):
 			return err
 		case err != nil:
-			return &apiError{kind: kindUnknown, detail: "the verb may or may not have been carried out; look at the history: " + err.Error(), cause: err}
+			return &apiError{
+				kind: kindUnknown, detail: "the verb may or may not have been carried out; look at the history: " +
+					err.Error(), cause: err,
+			}
 		case !out.Accepted && !v.DryRun:
 			return refused(out.Blockers...)
 		}
@@ -149,7 +174,8 @@ func (s *Server) readVerb(c echo.Context, name regions.VerbName) (regions.Verb, 
 	if c.Request().ContentLength != 0 {
 		_, err = readJSON(c, 64<<10, into)
 	}
-	v := regions.Verb{Verb: name, Region: regions.ID(pathParam(c, "region")), By: s.whoAsks(c), Reason: strings.TrimSpace(plain.Reason), DryRun: plain.DryRun, Force: plain.Force, Confirm: plain.Confirm}
+	v := regions.Verb{Verb: name, Region: regions.ID(pathParam(c, "region")), By: s.whoAsks(c),
+		Reason: strings.TrimSpace(plain.Reason), DryRun: plain.DryRun, Force: plain.Force, Confirm: plain.Confirm}
 	switch {
 	case to != nil:
 		v.To = to.To
@@ -230,7 +256,9 @@ func (s *Server) settings(c echo.Context) error {
 			Detail: "there is no control plane: give settings to shortline db as --db-setting, and restart it"})
 	}
 	return operated(s, c, func(ctx context.Context) (regions.SettingsAnswer, error) {
-		return operator.Settings(ctx, regions.SettingsChange{Set: in.Set, Restart: in.Restart, RestartPrimary: in.RestartPrimary, By: s.whoAsks(c)})
+		return operator.Settings(ctx, regions.SettingsChange{
+			Set: in.Set, Restart: in.Restart, RestartPrimary: in.RestartPrimary, By: s.whoAsks(c),
+		})
 	})
 }
 
@@ -280,10 +308,14 @@ func (a alone) History(context.Context) ([]regions.Entry, error) { return nil, n
 
 func (a alone) Do(_ context.Context, v regions.Verb) (regions.Outcome, error) {
 	s := a.situation()
-	out := regions.Outcome{Verb: v.Verb, Region: v.Names(), DryRun: v.DryRun, Plan: s.Plan(v, regions.Policy{}, regions.Room{}),
+	out := regions.Outcome{Verb: v.Verb, Region: v.Names(), DryRun: v.DryRun,
+		Plan:     s.Plan(v, regions.Policy{}, regions.Room{}),
 		Blockers: s.VerbBlockers(v, regions.Policy{}, regions.Room{})}
 	if len(out.Blockers) == 0 {
-		out.Blockers = []*regions.RefusedError{{Rule: regions.RuleSingleRegion, Detail: "there is no control plane: " + string(a.region) + " is the only region"}}
+		out.Blockers = []*regions.RefusedError{
+			{Rule: regions.RuleSingleRegion,
+				Detail: "there is no control plane: " + string(a.region) + " is the only region"},
+		}
 	}
 	return out, nil
 }

@@ -81,7 +81,8 @@ func (v *shared[T]) get(pos *position, level consistency, now time.Time, make fu
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	stale := v.of != pos.state || now.Sub(v.made).Abs() >= sumLife
-	behind := level == consistencyStrong || level != consistencyEventual && pos.have && v.applied != nil && !v.applied.Satisfies(pos.sent)
+	behind := level == consistencyStrong || level != consistencyEventual && pos.have && v.applied != nil &&
+		!v.applied.Satisfies(pos.sent)
 	if stale || behind {
 		v.kept, v.of, v.applied, v.made = make(), pos.state, pos.applied, now
 	}
@@ -146,7 +147,8 @@ func (b *box) res() int {
 func parseBox(value string) (b box, err error) {
 	parts := strings.Split(value, ",")
 	if len(parts) != 4 {
-		return b, malformed("bbox", "%q is not four numbers west,south,east,north, such as -74.1,40.6,-73.8,40.9", clip(value))
+		return b, malformed("bbox", "%q is not four numbers west,south,east,north, such as -74.1,40.6,-73.8,40.9",
+			clip(value))
 	}
 	for i, to := range []*float64{&b.west, &b.south, &b.east, &b.north} {
 		if *to, err = parseNumber("bbox", strings.TrimSpace(parts[i])); err != nil {
@@ -154,7 +156,8 @@ func parseBox(value string) (b box, err error) {
 		}
 	}
 	if b.south > b.north || b.south < -90 || b.north > 90 || math.Abs(b.west) > 180 || math.Abs(b.east) > 180 {
-		return b, invalid("bbox", "%s is not west,south,east,north in degrees: south at most north, longitudes -180 to 180", clip(value))
+		return b, invalid("bbox",
+			"%s is not west,south,east,north in degrees: south at most north, longitudes -180 to 180", clip(value))
 	}
 	return b, nil
 }
@@ -274,9 +277,12 @@ func (s *Server) getHeatmap(c echo.Context) error {
 			continue
 		}
 		if len(a.Features) == maxHeatCells {
-			return invalid("res", "%d gives more than %d cells in this bbox; ask for a smaller one or a coarser resolution", res, maxHeatCells)
+			return invalid("res",
+				"%d gives more than %d cells in this bbox; ask for a smaller one or a coarser resolution",
+				res, maxHeatCells)
 		}
-		a.Features = append(a.Features, HeatFeature{"Feature", cell.String(), HeatGeometry{"Polygon", outline(cell)}, heatLoad(l)})
+		a.Features = append(a.Features,
+			HeatFeature{"Feature", cell.String(), HeatGeometry{"Polygon", outline(cell)}, heatLoad(l)})
 	}
 	slices.SortFunc(a.Features, func(x, y HeatFeature) int {
 		return cmp.Or(cmp.Compare(y.Properties.People, x.Properties.People), cmp.Compare(x.ID, y.ID))
@@ -333,7 +339,8 @@ func (s *state) overview(cells map[geo.Cell]*load, now time.Time) *OverviewAnswe
 		i, _ := slices.BinarySearchFunc(top, b, longer)
 		top = slices.Insert(top, i, b)[:min(len(top)+1, overviewTop)]
 	})
-	a := &OverviewAnswer{Stores: total.stores, Reporting: total.reporting, People: people(total.people), Busiest: top, Cells: []BusyCell{}}
+	a := &OverviewAnswer{Stores: total.stores, Reporting: total.reporting, People: people(total.people), Busiest: top,
+		Cells: []BusyCell{}}
 	a.MeanLength, a.MeanWaitS = total.means()
 	if top == nil {
 		a.Busiest = []BusyStore{}
@@ -344,7 +351,9 @@ func (s *state) overview(cells map[geo.Cell]*load, now time.Time) *OverviewAnswe
 			a.Cells = append(a.Cells, BusyCell{cell.String(), thousandth(p.Lat), thousandth(p.Lng), heatLoad(l)})
 		}
 	}
-	slices.SortFunc(a.Cells, func(x, y BusyCell) int { return cmp.Or(cmp.Compare(y.People, x.People), cmp.Compare(x.Cell, y.Cell)) })
+	slices.SortFunc(a.Cells, func(x, y BusyCell) int {
+		return cmp.Or(cmp.Compare(y.People, x.People), cmp.Compare(x.Cell, y.Cell))
+	})
 	a.Cells = slices.Clip(a.Cells[:min(len(a.Cells), overviewTop)])
 	return a
 }
@@ -360,7 +369,9 @@ func (s *Server) getOverview(c echo.Context) error {
 	if err != nil {
 		return err
 	}
-	a := *s.sums.overview.get(&pos, level, s.now(), func() *OverviewAnswer { return pos.state.overview(s.heat(&pos, level, overviewRes), s.now()) })
+	a := *s.sums.overview.get(&pos, level, s.now(), func() *OverviewAnswer {
+		return pos.state.overview(s.heat(&pos, level, overviewRes), s.now())
+	})
 	s.cover(&pos)
 	a.Region, a.AsOf = s.cfg.Region, pos.applied.At.UTC()
 	return s.answer(c, http.StatusOK, pos.token, &a)

@@ -62,18 +62,22 @@ func TestHeatmapSumsUpAllStores(t *testing.T) {
 			}
 		}
 		if a.Type != "FeatureCollection" || a.Res != res || stores != len(unique)+2 || people < 5 {
-			t.Errorf("resolution %d: %d stores in %d cells, want %d; %d people", res, stores, len(a.Features), len(unique)+2, people)
+			t.Errorf("resolution %d: %d stores in %d cells, want %d; %d people",
+				res, stores, len(a.Features), len(unique)+2, people)
 		}
 	}
 	// Across the antimeridian.
 	var a heatmap
 	n.get(t, "/v1/heatmap?res=5&bbox=179,-19,-179,-17").want(t, 200).json(t, &a)
-	if len(a.Features) != 1 || a.Features[0].Properties.People != 5 || *a.Features[0].Properties.MeanLength != 5 || *a.Features[0].Properties.MeanWaitS != 300 {
+	if len(a.Features) != 1 || a.Features[0].Properties.People != 5 || *a.Features[0].Properties.MeanLength != 5 ||
+		*a.Features[0].Properties.MeanWaitS != 300 {
 		t.Errorf("%+v", a)
 	}
 	for path, status := range map[string]int{
-		"/v1/heatmap?res=8": 422, "/v1/heatmap?res=x": 400, "/v1/heatmap?bbox=1,2,3": 400, "/v1/heatmap?bbox=1,2,3,1": 422, "/v1/heatmap?bbox=1,2,3,NaN": 400,
-		"/v1/heatmap?bbox=-181,0,0,1": 422, "/v1/heatmap?res=1&res=1": 400, "/v1/heatmap?zoom=3": 400, "/v1/analytics/overview?top=3": 400,
+		"/v1/heatmap?res=8": 422, "/v1/heatmap?res=x": 400, "/v1/heatmap?bbox=1,2,3": 400,
+		"/v1/heatmap?bbox=1,2,3,1": 422, "/v1/heatmap?bbox=1,2,3,NaN": 400,
+		"/v1/heatmap?bbox=-181,0,0,1": 422, "/v1/heatmap?res=1&res=1": 400, "/v1/heatmap?zoom=3": 400,
+		"/v1/analytics/overview?top=3": 400,
 	} {
 		n.get(t, path).want(t, status)
 	}
@@ -110,7 +114,8 @@ func TestOverview(t *testing.T) {
 	}
 	// A token is honoured though a sum of a moment ago is kept.
 	n.get(t, "/v1/analytics/overview", "Shortline-Token: "+token).want(t, 200).json(t, &a)
-	if a.Stores != 25 || a.Reporting != 20 || a.People != 190 || *a.MeanWaitS != 285 || len(a.Busiest) != 10 || len(a.Cells) != 10 {
+	if a.Stores != 25 || a.Reporting != 20 || a.People != 190 || *a.MeanWaitS != 285 || len(a.Busiest) != 10 ||
+		len(a.Cells) != 10 {
 		t.Fatalf("%+v, mean wait %v", a, *a.MeanWaitS)
 	}
 	for i, b := range a.Busiest {

@@ -38,37 +38,72 @@ type problemKind struct {
 }
 
 var (
-	kindMalformed          = problemKind{"malformed-request", 400, "The request cannot be read", "Mend what errors names: a parameter that is unknown, missing, given twice or not of its type, or a body that is not JSON."}
-	kindInvalid            = problemKind{"invalid-request", 422, "The request is not acceptable", "The request could be read, but a value is out of its range. Each is named in errors."}
-	kindUnauthorized       = problemKind{"unauthorized", 401, "An API key is needed", "Send the header Authorization: Bearer KEY. Keys are made with: shortline keys create."}
-	kindForbidden          = problemKind{"forbidden", 403, "The API key does not allow this", "Use a key with the scope that detail names, or one that covers this store."}
-	kindNotFound           = problemKind{"not-found", 404, "Not found", "Check the id and the path."}
-	kindMethod             = problemKind{"method-not-allowed", 405, "Method not allowed", "The header Allow names the methods that this path has."}
-	kindTokenLost          = problemKind{"token-lost", 409, "The token's write is lost", "What the token stands for is not in this history and never will be. Drop the token and read again."}
-	kindPrecondition       = problemKind{"precondition-failed", 412, "If-Match or If-None-Match does not hold", "Nothing was written. Read the store again, redo your change, and send it with the new ETag."}
-	kindUpgrade            = problemKind{"upgrade-required", 426, "A WebSocket is needed", "Open it as a WebSocket (ws:// or wss://), version 13; or use GET /v1/live/sse, which is plain HTTP."}
-	kindTooManyConnections = problemKind{"too-many-connections", 429, "Too many live connections", "Close some, or follow more stores on each."}
-	kindTooManyMessages    = problemKind{"too-many-messages", 429, "Too many messages on a live connection", "Send fewer: up to 200 stores fit into one message."}
-	kindRateLimited        = problemKind{"rate-limited", 429, "Too many requests", "Wait as long as Retry-After says, and send fewer: many queues fit into one POST /v1/queues, and changes come over GET /v1/live. A key has a limit of its own."}
-	kindTooLarge           = problemKind{"too-large", 413, "The request is too large", "Send less at a time; detail names the limit."}
-	kindMedia              = problemKind{"unsupported-media-type", 415, "Unsupported media type", "Send the Content-Type that detail names."}
-	kindIdempotency        = problemKind{"idempotency-mismatch", 422, "Idempotency-Key used before with another body", "Use a new key for a new request; send the very same body to retry one."}
-	kindInternal           = problemKind{"internal", 500, "Internal error", "It is in the node's log under the X-Request-Id of the answer."}
-	kindOverloaded         = problemKind{"overloaded", 503, "Too many writes are waiting", "Nothing was written. Try again after Retry-After seconds."}
-	kindNotReady           = problemKind{"not-ready", 503, "This node is not ready", "It is starting or stopping, or has not read its database for a while. Try again after Retry-After seconds, or ask another node."}
-	kindBehind             = problemKind{"behind-token", 503, "This node has not caught up", "It does not hold what the token or strong consistency asks for yet. Try again, or read with consistency=eventual."}
-	kindStoreUnavailable   = problemKind{"store-unavailable", 503, "The store cannot be reached", "Nothing was changed. Try again after Retry-After seconds."}
-	kindTimeout            = problemKind{"timeout", 503, "Took too long", "Narrow the search (a smaller radius, fewer filters) or try again."}
-	kindNoPrimary          = problemKind{"no-primary", 503, "No primary region at the moment", "Nothing was written. Try again after Retry-After seconds; reads go on."}
-	kindRefused            = problemKind{"refused", 409, "A rule refuses this", "Nothing was changed. The rule says what speaks against it; some may be overridden with force, a reason and the region's name as confirm."}
-	kindNoLeader           = problemKind{"no-leader", 503, "The control plane has no leader at the moment", "Nothing was changed. Try again after Retry-After seconds; if it lasts, a majority of the voters is missing."}
-	kindUnknown            = problemKind{"outcome-unknown", 504, "The outcome is unknown", "The write may or may not have happened. Retry with the same Idempotency-Key to learn which."}
+	kindMalformed = problemKind{"malformed-request", 400, "The request cannot be read", "Mend what errors " +
+		"names: a parameter that is unknown, missing, given twice or not of its type, or a body that is not JSON."}
+	kindInvalid = problemKind{"invalid-request", 422, "The request is not acceptable",
+		"The request could be read, but a value is out of its range. Each is named in errors."}
+	kindUnauthorized = problemKind{"unauthorized", 401, "An API key is needed",
+		"Send the header Authorization: Bearer KEY. Keys are made with: shortline keys create."}
+	kindForbidden = problemKind{"forbidden", 403, "The API key does not allow this",
+		"Use a key with the scope that detail names, or one that covers this store."}
+	kindNotFound = problemKind{"not-found", 404, "Not found", "Check the id and the path."}
+	kindMethod   = problemKind{
+		"method-not-allowed", 405, "Method not allowed", "The header Allow names the methods that this path has.",
+	}
+	kindTokenLost = problemKind{"token-lost", 409, "The token's write is lost",
+		"What the token stands for is not in this history and never will be. Drop the token and read again."}
+	kindPrecondition = problemKind{"precondition-failed", 412, "If-Match or If-None-Match does not hold",
+		"Nothing was written. Read the store again, redo your change, and send it with the new ETag."}
+	kindUpgrade = problemKind{"upgrade-required", 426, "A WebSocket is needed",
+		"Open it as a WebSocket (ws:// or wss://), version 13; or use GET /v1/live/sse, which is plain HTTP."}
+	kindTooManyConnections = problemKind{
+		"too-many-connections", 429, "Too many live connections", "Close some, or follow more stores on each.",
+	}
+	kindTooManyMessages = problemKind{"too-many-messages", 429, "Too many messages on a live connection",
+		"Send fewer: up to 200 stores fit into one message."}
+	kindRateLimited = problemKind{
+		"rate-limited", 429, "Too many requests", "Wait as long as Retry-After says, and send fewer: many queues fit " +
+			"into one POST /v1/queues, and changes come over GET /v1/live. A key has a limit of its own.",
+	}
+	kindTooLarge = problemKind{
+		"too-large", 413, "The request is too large", "Send less at a time; detail names the limit.",
+	}
+	kindMedia = problemKind{
+		"unsupported-media-type", 415, "Unsupported media type", "Send the Content-Type that detail names.",
+	}
+	kindIdempotency = problemKind{"idempotency-mismatch", 422, "Idempotency-Key used before with another body",
+		"Use a new key for a new request; send the very same body to retry one."}
+	kindInternal = problemKind{
+		"internal", 500, "Internal error", "It is in the node's log under the X-Request-Id of the answer.",
+	}
+	kindOverloaded = problemKind{
+		"overloaded", 503, "Too many writes are waiting", "Nothing was written. Try again after Retry-After seconds.",
+	}
+	kindNotReady = problemKind{"not-ready", 503, "This node is not ready", "It is starting or stopping, " +
+		"or has not read its database for a while. Try again after Retry-After seconds, or ask another node."}
+	kindBehind = problemKind{"behind-token", 503, "This node has not caught up", "It does not hold what " +
+		"the token or strong consistency asks for yet. Try again, or read with consistency=eventual."}
+	kindStoreUnavailable = problemKind{"store-unavailable", 503, "The store cannot be reached",
+		"Nothing was changed. Try again after Retry-After seconds."}
+	kindTimeout = problemKind{
+		"timeout", 503, "Took too long", "Narrow the search (a smaller radius, fewer filters) or try again.",
+	}
+	kindNoPrimary = problemKind{"no-primary", 503, "No primary region at the moment",
+		"Nothing was written. Try again after Retry-After seconds; reads go on."}
+	kindRefused = problemKind{"refused", 409, "A rule refuses this", "Nothing was changed. The rule says " +
+		"what speaks against it; some may be overridden with force, a reason and the region's name as confirm."}
+	kindNoLeader = problemKind{"no-leader", 503, "The control plane has no leader at the moment",
+		"Nothing was changed. Try again after Retry-After seconds; if it lasts, a majority of the voters is missing."}
+	kindUnknown = problemKind{"outcome-unknown", 504, "The outcome is unknown",
+		"The write may or may not have happened. Retry with the same Idempotency-Key to learn which."}
 )
 
 // problemKinds lists every kind, for the documentation.
 func problemKinds() []problemKind {
-	return []problemKind{kindMalformed, kindInvalid, kindUnauthorized, kindForbidden, kindNotFound, kindMethod, kindTokenLost, kindUpgrade, kindTooManyConnections, kindTooManyMessages, kindRateLimited, kindTooLarge,
-		kindPrecondition, kindMedia, kindIdempotency, kindInternal, kindOverloaded, kindNotReady, kindBehind, kindStoreUnavailable, kindTimeout, kindNoPrimary, kindRefused, kindNoLeader, kindUnknown}
+	return []problemKind{kindMalformed, kindInvalid, kindUnauthorized, kindForbidden, kindNotFound, kindMethod,
+		kindTokenLost, kindUpgrade, kindTooManyConnections, kindTooManyMessages, kindRateLimited, kindTooLarge,
+		kindPrecondition, kindMedia, kindIdempotency, kindInternal, kindOverloaded, kindNotReady, kindBehind,
+		kindStoreUnavailable, kindTimeout, kindNoPrimary, kindRefused, kindNoLeader, kindUnknown}
 }
 
 // apiError is an error with a problem of its own.
@@ -91,7 +126,8 @@ func (e *apiError) Error() string {
 func (e *apiError) Unwrap() error { return e.cause }
 
 func (e *apiError) problem() Problem {
-	p := Problem{Type: "/problems/" + e.kind.name, Title: e.kind.title, Status: e.kind.status, Detail: e.detail, Errors: e.errors, Blockers: e.blockers}
+	p := Problem{Type: "/problems/" + e.kind.name, Title: e.kind.title, Status: e.kind.status, Detail: e.detail,
+		Errors: e.errors, Blockers: e.blockers}
 	if len(e.blockers) > 0 {
 		p.Rule = e.blockers[0].Rule
 	}
@@ -131,30 +167,43 @@ func asAPIError(err error) *apiError {
 	case errors.Is(err, forward.ErrTooLarge):
 		return &apiError{kind: kindTooLarge, detail: err.Error()}
 	case errors.Is(err, replication.ErrOutcomeUnknown):
-		return &apiError{kind: kindUnknown, detail: "the write may or may not have been committed; retry with the same Idempotency-Key", cause: err}
+		return &apiError{kind: kindUnknown,
+			detail: "the write may or may not have been committed; retry with the same Idempotency-Key", cause: err}
 	case errors.Is(err, forward.ErrOlderPrimary):
 		return &apiError{kind: kindNoPrimary, retryAfter: time.Second, cause: err,
 			detail: "the primary region needs an upgrade before it can take this kind of write; nothing was written"}
 	case errors.Is(err, forward.ErrNoPrimary), errors.Is(err, replication.ErrNotPrimary):
-		return &apiError{kind: kindNoPrimary, detail: "no node of the primary region took the write in time; nothing was written", retryAfter: time.Second, cause: err}
+		return &apiError{
+			kind: kindNoPrimary, detail: "no node of the primary region took the write in time; nothing was written",
+			retryAfter: time.Second, cause: err,
+		}
 	case errors.Is(err, replication.ErrIdempotencyMismatch):
 		return &apiError{kind: kindIdempotency, detail: err.Error()}
 	case errors.Is(err, replication.ErrOverloaded):
-		return &apiError{kind: kindOverloaded, detail: "too many writes are waiting on this node; nothing was written", retryAfter: time.Second}
+		return &apiError{kind: kindOverloaded, detail: "too many writes are waiting on this node; nothing was written",
+			retryAfter: time.Second}
 	case errors.Is(err, replication.ErrClosed):
-		return &apiError{kind: kindNotReady, detail: "this node is shutting down; nothing was written", retryAfter: time.Second}
+		return &apiError{
+			kind: kindNotReady, detail: "this node is shutting down; nothing was written", retryAfter: time.Second,
+		}
 	case errors.Is(err, replication.ErrTokenLost):
-		return &apiError{kind: kindTokenLost, detail: "the history that this node serves does not hold what the token stands for; drop the token and read again"}
+		return &apiError{
+			kind: kindTokenLost, detail: "the history that this node serves does not hold what the token stands for; " +
+				"drop the token and read again",
+		}
 	case errors.Is(err, replication.ErrBadToken):
-		return &apiError{kind: kindMalformed, detail: err.Error(), errors: []shortline.FieldError{{Field: "Shortline-Token", Detail: err.Error()}}}
+		return &apiError{kind: kindMalformed, detail: err.Error(),
+			errors: []shortline.FieldError{{Field: "Shortline-Token", Detail: err.Error()}}}
 	case errors.Is(err, shortline.ErrNotFound):
 		return &apiError{kind: kindNotFound, detail: err.Error()}
 	case errors.Is(err, context.DeadlineExceeded):
-		return &apiError{kind: kindTimeout, detail: "the request took longer than this node allows", retryAfter: time.Second, cause: err}
+		return &apiError{kind: kindTimeout, detail: "the request took longer than this node allows",
+			retryAfter: time.Second, cause: err}
 	case errors.As(err, &echoErr):
 		return fromEcho(echoErr)
 	}
-	return &apiError{kind: kindInternal, detail: "something went wrong inside; the node's log has it under the X-Request-Id of this answer", cause: err}
+	return &apiError{kind: kindInternal,
+		detail: "something went wrong inside; the node's log has it under the X-Request-Id of this answer", cause: err}
 }
 
 // fromEcho turns what the router and its middleware refuse into problems.
@@ -163,7 +212,9 @@ func fromEcho(err *echo.HTTPError) *apiError {
 	case http.StatusNotFound:
 		return &apiError{kind: kindNotFound, detail: "there is nothing at this path; /docs lists what there is"}
 	case http.StatusMethodNotAllowed:
-		return &apiError{kind: kindMethod, detail: "this path does not have that method; the header Allow names those it has"}
+		return &apiError{
+			kind: kindMethod, detail: "this path does not have that method; the header Allow names those it has",
+		}
 	}
 	kind := kindInternal
 	if err.Code < 500 {

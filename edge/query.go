@@ -187,7 +187,8 @@ const (
 )
 
 // nearbyParameters are the parameters of GET /v1/nearby.
-var nearbyParameters = []string{"lat", "lng", "radius", "limit", "sort", "open_now", "closed", "max_wait", "tag", "brand", "cursor", "fields", "consistency", "at", "speed"}
+var nearbyParameters = []string{"lat", "lng", "radius", "limit", "sort", "open_now", "closed", "max_wait", "tag",
+	"brand", "cursor", "fields", "consistency", "at", "speed"}
 
 // nearbyQuery is a GET /v1/nearby as asked.
 type nearbyQuery struct {
@@ -270,7 +271,8 @@ func parseNearby(raw string, now time.Time) (nearbyQuery, error) {
 		err = joinFaults(err, invalid("speed", "is for sort=fastest alone"))
 	}
 	if err == nil && q.after && q.cursor.query != q.fingerprint() {
-		err = malformed("cursor", "is of another query; send it with the same lat, lng, radius and filters as the page before")
+		err = malformed("cursor",
+			"is of another query; send it with the same lat, lng, radius and filters as the page before")
 	}
 	return q, err
 }
@@ -317,12 +319,14 @@ func parseRadius(value string) (geo.Metres, error) {
 	}
 	v, err := strconv.ParseFloat(strings.TrimSpace(number), 64)
 	if err != nil || math.IsNaN(v) || notDecimal(number) {
-		return 0, malformed("radius", "%q is not a distance: write metres, or a number with m, km or mi, such as 800, 1.5km or 2mi", clip(value))
+		return 0, malformed("radius",
+			"%q is not a distance: write metres, or a number with m, km or mi, such as 800, 1.5km or 2mi", clip(value))
 	}
 	if r := geo.Metres(v) * unit; r > 0 && r <= maxRadius {
 		return r, nil
 	}
-	return 0, invalid("radius", "%s is not more than 0 and at most %.0f km, which is the whole Earth", clip(value), float64(maxRadius/1000))
+	return 0, invalid("radius", "%s is not more than 0 and at most %.0f km, which is the whole Earth",
+		clip(value), float64(maxRadius/1000))
 }
 
 // fieldMask says which members the stores of a nearby answer have.
@@ -353,7 +357,8 @@ func parseFields(value string) (fieldMask, error) {
 	for name := range strings.SplitSeq(value, ",") {
 		i := slices.Index(fieldNames, strings.TrimSpace(name))
 		if i < 0 {
-			return 0, malformed("fields", "%q is not a field; there are: %s", clip(name), strings.Join(fieldNames, ", "))
+			return 0, malformed("fields", "%q is not a field; there are: %s",
+				clip(name), strings.Join(fieldNames, ", "))
 		}
 		mask |= 1 << i
 	}
@@ -365,7 +370,8 @@ func parseFields(value string) (fieldMask, error) {
 func (q *nearbyQuery) fingerprint() uint64 {
 	h := fnv.New64a()
 	var b [8]byte
-	for _, v := range []uint64{math.Float64bits(q.at.Lat), math.Float64bits(q.at.Lng), math.Float64bits(float64(q.radius)), uint64(int64(q.maxWait)),
+	for _, v := range []uint64{math.Float64bits(q.at.Lat), math.Float64bits(q.at.Lng),
+		math.Float64bits(float64(q.radius)), uint64(int64(q.maxWait)),
 		uint64(q.rank), math.Float64bits(q.speed), uint64(q.future.Unix())} {
 		binary.LittleEndian.PutUint64(b[:], v)
 		_, _ = h.Write(b[:])
@@ -418,7 +424,8 @@ func parseCursor(s string) (cursor, error) {
 	if err != nil || !(key >= 0) {
 		return cursor{}, bad
 	}
-	return cursor{query: binary.LittleEndian.Uint64(b[1:]), key: key, mark: geo.Mark(binary.LittleEndian.Uint64(b[17:])), id: id}, nil
+	return cursor{query: binary.LittleEndian.Uint64(b[1:]), key: key,
+		mark: geo.Mark(binary.LittleEndian.Uint64(b[17:])), id: id}, nil
 }
 
 // parseFuture reads the parameter at.

@@ -90,7 +90,8 @@ func (s *Server) queueAnswer(id shortline.StoreID, item replication.ItemResult, 
 			q.waitS = uint32(r.Notes.WaitS)
 		}
 	}
-	return QueueAnswer{QueueState: queueState(id, &with, a, q, at), Applied: r.Applied, Reason: r.Reason, Clamped: r.Clamped}
+	return QueueAnswer{QueueState: queueState(id, &with, a, q, at), Applied: r.Applied, Reason: r.Reason,
+		Clamped: r.Clamped}
 }
 
 // getQueue answers GET /v1/stores/{id}/queue, from memory alone.
@@ -127,7 +128,9 @@ func (l *ReportedLength) UnmarshalJSON(b []byte) error {
 
 // Schema implements huma.SchemaProvider.
 func (ReportedLength) Schema(huma.Registry) *huma.Schema {
-	return &huma.Schema{Type: huma.TypeInteger, Nullable: true, Minimum: ptr(0.0), Maximum: ptr(float64(shortline.MaxQueueLength))}
+	return &huma.Schema{
+		Type: huma.TypeInteger, Nullable: true, Minimum: ptr(0.0), Maximum: ptr(float64(shortline.MaxQueueLength)),
+	}
 }
 
 // parseTime reads a member that is a time.
@@ -143,7 +146,9 @@ func parseTime(name, value string) (time.Time, error) {
 }
 
 // update reads one update. endOfDay tells when the day of a store ends.
-func (b QueueBody) update(id shortline.StoreID, endOfDay func(shortline.StoreID) time.Time) (u shortline.QueueUpdate, err error) {
+func (b QueueBody) update(
+	id shortline.StoreID, endOfDay func(shortline.StoreID) time.Time,
+) (u shortline.QueueUpdate, err error) {
 	u = shortline.QueueUpdate{ID: id, Length: b.Length.People, Withdraw: b.Length.Null, Delta: b.Delta, WaitS: b.WaitS}
 	if b.ObservedAt != nil {
 		u.ObservedAt, err = parseTime("observed_at", *b.ObservedAt)
@@ -169,7 +174,8 @@ func (s *Server) endOfDay(id shortline.StoreID) time.Time {
 	}
 	year, month, day := s.now().In(a.waitClock()).Date()
 	midnight := time.Date(year, month, day+1, 0, 0, 0, 0, a.waitClock())
-	if o := a.schedule.openingAt(midnight); o.state == shortline.Open && o.closesAt.Sub(midnight) < 12*time.Hour && !o.closesAt.IsZero() {
+	if o := a.schedule.openingAt(midnight); o.state == shortline.Open && o.closesAt.Sub(midnight) < 12*time.Hour &&
+		!o.closesAt.IsZero() {
 		return o.closesAt
 	}
 	return midnight
@@ -192,7 +198,8 @@ func (s *Server) postQueue(c echo.Context) error {
 	if err := joinFaults(err, badUpdate, badKey); err != nil {
 		return err
 	}
-	res, token, err := s.report(r.Context(), replication.Write{Items: []replication.Item{{Queue: &update}}, Idempotency: idem})
+	res, token, err := s.report(r.Context(),
+		replication.Write{Items: []replication.Item{{Queue: &update}}, Idempotency: idem})
 	if err != nil {
 		return err
 	}
@@ -218,10 +225,12 @@ func idempotency(r *http.Request, key *shortline.Key, body []byte) (*replication
 	}
 	text := values[0]
 	if len(values) > 1 || len(text) == 0 || len(text) > 255 || strings.IndexFunc(text, notIDRune) >= 0 {
-		return nil, malformed("Idempotency-Key", "must be one text of 1 to 255 printable ASCII characters without blanks")
+		return nil,
+			malformed("Idempotency-Key", "must be one text of 1 to 255 printable ASCII characters without blanks")
 	}
 	return &replication.Idempotency{
-		Scope: string(key.ID) + " " + r.Method + " " + r.URL.Path, Key: text, BodyHash: bodyHash(body), TTL: clientKeyLife}, nil
+		Scope: string(key.ID) + " " + r.Method + " " + r.URL.Path, Key: text, BodyHash: bodyHash(body),
+		TTL: clientKeyLife}, nil
 }
 
 // QueuesAnswer has a result for each update, in order.

@@ -12,15 +12,19 @@ import (
 func TestQueueAnswersAsText(t *testing.T) {
 	now := time.Date(2026, 11, 30, 9, 0, 0, 0, time.UTC)
 	var all QueuesAnswer
-	for _, at := range []time.Time{now, now.Add(-90*time.Second - 120*time.Millisecond), time.Date(1970, 1, 1, 0, 0, 0, 1e6, time.UTC), now.Add(3 * time.Second)} {
+	for _, at := range []time.Time{now, now.Add(-90*time.Second - 120*time.Millisecond),
+		time.Date(1970, 1, 1, 0, 0, 0, 1e6, time.UTC), now.Add(3 * time.Second)} {
 		for _, length := range []int{0, 7, 1_000_000} {
 			for _, reason := range []string{"", `older than "the" stored one <&>`} {
-				q := liveQueue{packedQueue: packQueue(&shortline.Queue{Length: length, UpdatedAt: at}), waitS: uint32(length % 8)}
+				q := liveQueue{
+					packedQueue: packQueue(&shortline.Queue{Length: length, UpdatedAt: at}), waitS: uint32(length % 8),
+				}
 				var with slot
 				if length == 7 {
 					with.notes.Store(&notes{closedUntil: now.Add(time.Hour + time.Millisecond)})
 				}
-				a := QueueAnswer{QueueState: queueState("1001-a_b.c", &with, &attrs{serviceS: 45.5}, q, now), Applied: reason == "", Reason: reason, Clamped: length == 0}
+				a := QueueAnswer{QueueState: queueState("1001-a_b.c", &with, &attrs{serviceS: 45.5}, q, now),
+					Applied: reason == "", Reason: reason, Clamped: length == 0}
 				a.ClosesFirst = length == 7
 				all.Results = append(all.Results, QueuesResult{ID: a.ID, Queue: &a})
 			}
@@ -28,7 +32,8 @@ func TestQueueAnswersAsText(t *testing.T) {
 	}
 	never := QueueAnswer{QueueState: queueState("never", new(slot), new(attrs), liveQueue{}, now), Reason: "x"}
 	problem := asAPIError(storeNotFound("gone")).problem()
-	all.Results = append(all.Results, QueuesResult{ID: "never", Queue: &never}, QueuesResult{ID: "gone<", Error: &problem})
+	all.Results = append(all.Results, QueuesResult{ID: "never", Queue: &never},
+		QueuesResult{ID: "gone<", Error: &problem})
 	for _, r := range all.Results {
 		if r.Queue == nil {
 			continue

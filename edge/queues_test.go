@@ -63,21 +63,28 @@ func TestQueue(t *testing.T) {
 		{"more than the most", `{"delta":1}`, true, true, "", 1_000_000},
 		{"zero", `{"length":0}`, true, false, "", 0},
 		{"observed at last", `{"length":5,"observed_at":"` + at(0) + `"}`, true, false, "", 5},
-		{"observed earlier", `{"length":99,"observed_at":"` + at(-time.Minute) + `"}`, false, false, shortline.ReasonOlder, 5},
-		{"a delta observed earlier still counts", `{"delta":2,"observed_at":"` + at(-time.Minute) + `"}`, true, false, "", 7},
+		{"observed earlier", `{"length":99,"observed_at":"` + at(-time.Minute) + `"}`, false, false,
+			shortline.ReasonOlder, 5},
+		{"a delta observed earlier still counts", `{"delta":2,"observed_at":"` + at(-time.Minute) + `"}`,
+			true, false, "", 7},
 		{"a clock that is a little fast", `{"length":6,"observed_at":"` + at(4*time.Second) + `"}`, true, false, "", 6},
-		{"observed in the future", `{"length":99,"observed_at":"` + at(time.Minute) + `"}`, false, false, shortline.ReasonFuture, 6},
-		{"another time zone", `{"length":8,"observed_at":"` + n.clock.Now().Add(4*time.Second).In(time.FixedZone("", 19800)).Format(time.RFC3339) + `"}`, true, false, "", 8},
+		{"observed in the future", `{"length":99,"observed_at":"` + at(time.Minute) + `"}`, false, false,
+			shortline.ReasonFuture, 6},
+		{"another time zone",
+			`{"length":8,"observed_at":"` + n.clock.Now().Add(4*time.Second).In(time.FixedZone("", 19800)).
+				Format(time.RFC3339) + `"}`, true, false, "", 8},
 	} {
 		t.Run(step.name, func(t *testing.T) {
 			a, _ := n.report(t, "a", step.body)
 			wait, high := shortline.Wait(step.length, 45)
-			if a.ID != "a" || a.Applied != step.applied || a.Clamped != step.clamped || a.Reason != step.reason || *a.Length != step.length || *a.WaitS != wait || *a.WaitHighS != high {
+			if a.ID != "a" || a.Applied != step.applied || a.Clamped != step.clamped || a.Reason != step.reason ||
+				*a.Length != step.length || *a.WaitS != wait || *a.WaitHighS != high {
 				t.Errorf("answers %+v", a)
 			}
 			var read queueAnswer
 			n.get(t, "/v1/stores/a/queue").want(t, 200).json(t, &read)
-			if *read.Length != step.length || *read.WaitS != wait || !read.UpdatedAt.Equal(*a.UpdatedAt) || *read.AgeS != *a.AgeS {
+			if *read.Length != step.length || *read.WaitS != wait || !read.UpdatedAt.Equal(*a.UpdatedAt) ||
+				*read.AgeS != *a.AgeS {
 				t.Errorf("then it is %+v, want as in %+v", read, a)
 			}
 		})
@@ -127,7 +134,8 @@ func TestIdempotencyKey(t *testing.T) {
 		if n.get(t, "/v1/stores/b/queue").json(t, &a); *a.Length != 3 {
 			t.Errorf("the length is %d, want 3", *a.Length)
 		}
-		if again := n.write(t, "POST", "/v1/queues", `{"updates":[{"id":"b","delta":1}]}`, key).want(t, 200); !bytes.Equal(rep.body, again.body) || again.header.Get("Idempotent-Replayed") != "true" {
+		if again := n.write(t, "POST", "/v1/queues", `{"updates":[{"id":"b","delta":1}]}`, key).want(t,
+			200); !bytes.Equal(rep.body, again.body) || again.header.Get("Idempotent-Replayed") != "true" {
 			t.Errorf("many at once: first %s, again %s", rep.body, again.body)
 		}
 	})
@@ -138,12 +146,14 @@ func TestIdempotencyKey(t *testing.T) {
 	})
 	t.Run("bad keys", func(t *testing.T) {
 		for _, bad := range []string{strings.Repeat("x", 256), "with blank", "ümlaut"} {
-			p := n.write(t, "POST", "/v1/stores/a/queue", `{"length":1}`, "Idempotency-Key: "+bad).wantProblem(t, 400, "malformed-request")
+			p := n.write(t, "POST", "/v1/stores/a/queue", `{"length":1}`, "Idempotency-Key: "+bad).wantProblem(t, 400,
+				"malformed-request")
 			if !slices.Equal(p.fields(), []string{"Idempotency-Key"}) {
 				t.Errorf("%q: the fields at fault are %v", bad, p.fields())
 			}
 		}
-		n.write(t, "POST", "/v1/stores/a/queue", `{"length":1}`, "Idempotency-Key: a", "Idempotency-Key: b").wantProblem(t, 400, "malformed-request")
+		n.write(t, "POST", "/v1/stores/a/queue", `{"length":1}`, "Idempotency-Key: a", "Idempotency-Key: b").
+			wantProblem(t, 400, "malformed-request")
 	})
 }
 
@@ -152,7 +162,9 @@ func TestManyQueues(t *testing.T) {
 	n.put(t, shortline.Store{ID: "a", Name: "A"})
 	n.put(t, shortline.Store{ID: "b", Name: "B"})
 	var got struct{ Results []queueAnswer }
-	n.write(t, "POST", "/v1/queues", `{"updates":[{"id":"a","length":4},{"id":"none","length":1},{"id":"a","delta":-5},{"id":"b"},{"id":"b","length":1,"delta":1},
+	n.write(t,
+		"POST", "/v1/queues",
+		`{"updates":[{"id":"a","length":4},{"id":"none","length":1},{"id":"a","delta":-5},{"id":"b"},{"id":"b","length":1,"delta":1},
 		{"id":"b!","length":1},{"id":"b","length":-1},{"id":"b","length":1,"observed_at":"today"},{"id":"b","length":2,"observed_at":"2020-01-01T00:00:00Z"},{"length":1}]}`, lenientRequest).want(t, 200).json(t, &got)
 	for i, want := range []struct {
 		id     string
@@ -160,7 +172,8 @@ func TestManyQueues(t *testing.T) {
 		field  string
 		length int
 	}{
-		{"a", 0, "", 4}, {"none", 404, "", 0}, {"a", 0, "", 0}, {"b", 422, "length", 0}, {"b", 422, "length", 0}, {"b!", 422, "id", 0}, {"b", 422, "length", 0},
+		{"a", 0, "", 4}, {"none", 404, "", 0}, {"a", 0, "", 0}, {"b", 422, "length", 0}, {"b", 422, "length", 0},
+		{"b!", 422, "id", 0}, {"b", 422, "length", 0},
 		{"b", 422, "observed_at", 0}, {"b", 0, "", 2}, {"", 422, "id", 0},
 	} {
 		r := got.Results[i]
@@ -169,7 +182,8 @@ func TestManyQueues(t *testing.T) {
 			t.Errorf("result %d is of %q, want %q", i, r.ID, want.id)
 		case want.status == 0 && (r.Error != nil || *r.Length != want.length || !r.Applied):
 			t.Errorf("result %d is %+v, want the length %d", i, r, want.length)
-		case want.status != 0 && (r.Error == nil || r.Error.Status != want.status || want.field != "" && !slices.Equal(r.Error.fields(), []string{want.field})):
+		case want.status != 0 && (r.Error == nil || r.Error.Status != want.status ||
+			want.field != "" && !slices.Equal(r.Error.fields(), []string{want.field})):
 			t.Errorf("result %d is %+v %+v, want status %d for %q", i, r, r.Error, want.status, want.field)
 		}
 	}
@@ -189,7 +203,8 @@ func TestManyQueues(t *testing.T) {
 			t.Errorf("after a thousand: %d", *last.Length)
 		}
 		for _, body := range []string{many(1001), many(0), `{}`} {
-			if p := n.write(t, "POST", "/v1/queues", body).wantProblem(t, 422, "invalid-request"); !slices.Equal(p.fields(), []string{"updates"}) {
+			if p := n.write(t, "POST", "/v1/queues", body).wantProblem(t, 422,
+				"invalid-request"); !slices.Equal(p.fields(), []string{"updates"}) {
 				t.Errorf("%.20s: the fields at fault are %v", body, p.fields())
 			}
 		}
@@ -197,7 +212,8 @@ func TestManyQueues(t *testing.T) {
 	t.Run("a key for some stores", func(t *testing.T) {
 		_, key := n.newKey(t, "queue:write", "a")
 		var got struct{ Results []queueAnswer }
-		n.do(t, "POST", "/v1/queues", `{"updates":[{"id":"b","length":9},{"id":"a","length":9}]}`, bearer(key)).want(t, 200).json(t, &got)
+		n.do(t, "POST", "/v1/queues", `{"updates":[{"id":"b","length":9},{"id":"a","length":9}]}`, bearer(key)).want(t,
+			200).json(t, &got)
 		if r := got.Results; r[0].Error == nil || r[0].Error.Status != 403 || r[1].Error != nil || *r[1].Length != 9 {
 			t.Errorf("the results are %+v", r)
 		}

@@ -150,16 +150,21 @@ type told struct {
 }
 
 func newLimiter(cfg *Config, share Sharer, now func() time.Time, r prometheus.Registerer) *limiter {
-	l := &limiter{byAddress: newRate("address", cfg.RateAddress), byKey: newRate("key", cfg.RateKey), addresses: newMeters(subnet.pick), keys: newMeters(func(id string) (p uint8) { return id[len(id)-1] }),
+	l := &limiter{byAddress: newRate("address", cfg.RateAddress), byKey: newRate("key", cfg.RateKey),
+		addresses: newMeters(subnet.pick), keys: newMeters(func(id string) (p uint8) { return id[len(id)-1] }),
 		share: share, now: now, began: now(), queue: make(chan told, 1024),
 		limited: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "shortline_rate_limited_total", Help: "Requests refused because their sender came too often, by what it was known by: address, key."}, []string{"by"}),
+			Name: "shortline_rate_limited_total",
+			Help: "Requests refused because their sender came too often, by what it was known by: address, key."},
+			[]string{"by"}),
 		failed: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "shortline_rate_share_failures_total", Help: "Times that Redis could not be asked what clients use at other nodes; this node then counts alone."})}
+			Name: "shortline_rate_share_failures_total",
+			Help: "Times that Redis could not be asked what clients use at other nodes; this node then counts alone."})}
 	l.limited.WithLabelValues("address")
 	l.limited.WithLabelValues("key")
 	r.MustRegister(l.limited, l.failed, prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "shortline_rate_clients", Help: "Addresses and keys whose rate this node keeps in memory."}, func() float64 { return float64(l.addresses.count() + l.keys.count()) }))
+		Name: "shortline_rate_clients", Help: "Addresses and keys whose rate this node keeps in memory."},
+		func() float64 { return float64(l.addresses.count() + l.keys.count()) }))
 	return l
 }
 

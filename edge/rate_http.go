@@ -41,12 +41,17 @@ func (s *Server) limitRate(next echo.HandlerFunc) echo.HandlerFunc {
 			reset = wait
 		}
 		h := c.Response().Header()
-		h[headerRatePolicy] = []string{fmt.Sprintf("%q;q=%d;w=%d", limit.name, limit.burst, max(limit.burst*limit.every/int64(time.Second), 1))} // as the draft writes it, not as Go would
-		h[headerRateLimit] = []string{fmt.Sprintf("%q;r=%d;t=%d", limit.name, left, (reset+int64(time.Second)-1)/int64(time.Second))}
+		h[headerRatePolicy] = []string{
+			fmt.Sprintf("%q;q=%d;w=%d", limit.name, limit.burst, max(limit.burst*limit.every/int64(time.Second), 1)),
+		} // as the draft writes it, not as Go would
+		h[headerRateLimit] = []string{
+			fmt.Sprintf("%q;r=%d;t=%d", limit.name, left, (reset+int64(time.Second)-1)/int64(time.Second)),
+		}
 		if wait == 0 {
 			return next(c)
 		}
 		return &apiError{kind: kindRateLimited, retryAfter: time.Duration(wait),
-			detail: "this " + limit.name + " sends more than " + strconv.FormatFloat(1e9/float64(limit.every), 'g', 3, 64) + " requests a second; wait as long as Retry-After says"}
+			detail: "this " + limit.name + " sends more than " + strconv.FormatFloat(1e9/float64(limit.every), 'g', 3,
+				64) + " requests a second; wait as long as Retry-After says"}
 	}
 }

@@ -39,7 +39,9 @@ func TestRateLimit(t *testing.T) {
 	t.Run("by address", func(t *testing.T) {
 		come("203.0.113.7")
 		last := spend(t, 5)
-		if p, l, r := last.header["Ratelimit-Policy"], last.header["Ratelimit"], last.header.Get("Retry-After"); len(p) != 1 || p[0] != `"address";q=5;w=10` || len(l) != 1 || l[0] != `"address";r=0;t=2` || r != "2" {
+		if p, l, r := last.header["Ratelimit-Policy"], last.header["Ratelimit"],
+			last.header.Get("Retry-After"); len(p) != 1 || p[0] != `"address";q=5;w=10` || len(l) != 1 ||
+			l[0] != `"address";r=0;t=2` || r != "2" {
 			t.Errorf("%q %q %q", p, l, r)
 		}
 	})
@@ -55,7 +57,8 @@ func TestRateLimit(t *testing.T) {
 	})
 	t.Run("a spoofed address does not help", func(t *testing.T) {
 		come("203.0.113.7")
-		for _, h := range []string{"X-Forwarded-For: 203.0.113.99", "X-Real-Ip: 203.0.113.99", "Forwarded: for=203.0.113.99", "X-Forwarded-For: 127.0.0.1", "Shortline-Relayed: eu-west"} {
+		for _, h := range []string{"X-Forwarded-For: 203.0.113.99", "X-Real-Ip: 203.0.113.99",
+			"Forwarded: for=203.0.113.99", "X-Forwarded-For: 127.0.0.1", "Shortline-Relayed: eu-west"} {
 			n.get(t, path, h).wantProblem(t, 429, "rate-limited")
 		}
 	})
@@ -74,7 +77,8 @@ func TestRateLimit(t *testing.T) {
 	})
 	t.Run("a key that is none counts for its address", func(t *testing.T) {
 		come("203.0.113.10")
-		for _, h := range []string{"", "Authorization: Bearer x", "Authorization: Bearer " + n.key[:len(n.key)-1] + "2", "Authorization: Bearer x", ""} {
+		for _, h := range []string{"", "Authorization: Bearer x", "Authorization: Bearer " + n.key[:len(n.key)-1] + "2",
+			"Authorization: Bearer x", ""} {
 			if h == "" {
 				n.get(t, path).want(t, 200)
 			} else {

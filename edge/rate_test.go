@@ -32,7 +32,8 @@ func TestRate(t *testing.T) {
 	for _, step := range []struct {
 		at   time.Duration
 		want int
-	}{{0, 1000}, {0, 0}, {9 * time.Millisecond, 0}, {10 * time.Millisecond, 1}, {1010 * time.Millisecond, 100}, {time.Hour, 1000}} {
+	}{{0, 1000}, {0, 0}, {9 * time.Millisecond, 0}, {10 * time.Millisecond, 1}, {1010 * time.Millisecond, 100},
+		{time.Hour, 1000}} {
 		if got := spend(step.at); got != step.want {
 			t.Errorf("at %v it may send %d, want %d", step.at, got, step.want)
 		}
@@ -85,10 +86,12 @@ func TestRateMemoryIsBounded(t *testing.T) {
 	if refused == 0 {
 		t.Error("newcomers are not limited while everything is in use")
 	}
-	if _, wait := m.of(2e9, int64(time.Hour)).take(r, int64(time.Hour)); wait > 0 || m.count() > rateShards*shardMeters {
+	if _, wait := m.of(2e9, int64(time.Hour)).take(r, int64(time.Hour)); wait > 0 ||
+		m.count() > rateShards*shardMeters {
 		t.Error("who was quiet is not forgotten")
 	}
-	a, b, c := netip.MustParseAddr("2001:db8::1"), netip.MustParseAddr("2001:db8::ffff:1"), netip.MustParseAddr("2001:db8:0:1::1")
+	a, b, c := netip.MustParseAddr("2001:db8::1"), netip.MustParseAddr("2001:db8::ffff:1"),
+		netip.MustParseAddr("2001:db8:0:1::1")
 	if subnetOf(a) != subnetOf(b) || subnetOf(a) == subnetOf(c) {
 		t.Error("an IPv6 client is not its /64")
 	}
@@ -200,7 +203,8 @@ func TestRateHoldsOverNodes(t *testing.T) {
 	share := func(nodes int, counts Sharer) float64 {
 		var all []*limiter
 		for range nodes {
-			all = append(all, newLimiter(&Config{RateAddress: perSecond, RateKey: -1}, counts, time.Now, prometheus.NewRegistry()))
+			all = append(all,
+				newLimiter(&Config{RateAddress: perSecond, RateKey: -1}, counts, time.Now, prometheus.NewRegistry()))
 		}
 		granted, from := 0, netip.MustParseAddr("203.0.113.7")
 		for end := time.Now().Add(seconds * time.Second); time.Now().Before(end); time.Sleep(shareEvery) {

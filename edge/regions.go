@@ -91,27 +91,41 @@ func (s *Server) regionRoutes() []route {
 	}
 	return []route{
 		{http.MethodGet, "/v1/route", s.getRoute, operation{
-			id: "route", tag: "Regions", summary: "The regions in the order this client should use them", answer: RouteAnswer{},
-			description: "By great-circle distance among the regions that are healthy, not drained and not overloaded. Without `lat` and `lng` the client's place is taken from headers of a trusted proxy, else from its address, else it is this node's region; `client.source` says which.",
+			id: "route", tag: "Regions", summary: "The regions in the order this client should use them",
+			answer: RouteAnswer{},
+			description: "By great-circle distance among the regions that are healthy, " +
+				"not drained and not overloaded. Without `lat` and `lng` the client's place is taken from headers of " +
+				"a trusted proxy, else from its address, else it is this node's region; `client.source` says which.",
 			params: []*huma.Param{
-				{Name: "lat", In: "query", Description: "Latitude of the client in degrees; goes with `lng`", Schema: number(-90, 90)},
-				{Name: "lng", In: "query", Description: "Longitude of the client in degrees; goes with `lat`", Schema: number(-180, 180)}},
+				{Name: "lat", In: "query", Description: "Latitude of the client in degrees; goes with `lng`",
+					Schema: number(-90, 90)},
+				{Name: "lng", In: "query", Description: "Longitude of the client in degrees; goes with `lat`",
+					Schema: number(-180, 180)}},
 			problems: []problemKind{kindMalformed, kindInvalid}}},
 		{http.MethodGet, "/v1/regions", bare(s.getRegions), operation{
 			id: "regions", tag: "Regions", summary: "Every region as this node sees it", answer: RegionsAnswer{},
-			description: "Role, state, health, lag and nodes of every region. What one node sees is a hint and may be some seconds old; which region takes writes is decided elsewhere.",
-			problems:    []problemKind{kindMalformed}}},
+			description: "Role, state, health, lag and nodes of every region. " +
+				"What one node sees is a hint and may be " +
+				"some seconds old; which region takes writes is decided elsewhere.",
+			problems: []problemKind{kindMalformed}}},
 	}
 }
 
 // explainRoutes are the operator's: the same answer for anybody else's address.
 func (s *Server) explainRoutes(guard echo.MiddlewareFunc) []route {
 	text := func(name, description string) *huma.Param {
-		return &huma.Param{Name: name, In: "query", Description: description, Schema: &huma.Schema{Type: huma.TypeString}}
+		return &huma.Param{
+			Name: name, In: "query", Description: description, Schema: &huma.Schema{Type: huma.TypeString},
+		}
 	}
 	return []route{{http.MethodGet, "/admin/v1/route", guard(s.explainRoute), operation{
-		id: "explainRoute", tag: "Regions", summary: "The regions in the order that a client at a place or address is given", scope: shortline.ScopeAdmin, answer: RouteAnswer{},
-		params:   []*huma.Param{text("lat", "Latitude in degrees; goes with `lng`"), text("lng", "Longitude in degrees; goes with `lat`"), text("addr", "An IP address, instead of coordinates")},
+		id: "explainRoute", tag: "Regions",
+		summary: "The regions in the order that a client at a place or address is given", scope: shortline.ScopeAdmin,
+		answer: RouteAnswer{},
+		params: []*huma.Param{
+			text("lat", "Latitude in degrees; goes with `lng`"), text("lng", "Longitude in degrees; goes with `lat`"),
+			text("addr", "An IP address, instead of coordinates"),
+		},
 		problems: []problemKind{kindMalformed, kindInvalid}}}}
 }
 
@@ -167,8 +181,9 @@ func (s *Server) answerRoute(c echo.Context, loc location) error {
 	for i := range route.Choices {
 		choice := &route.Choices[i]
 		answer.Regions = append(answer.Regions, RouteRegion{
-			Name: choice.Place.ID, DistanceM: float64(choice.Distance), Health: placeHealth(choice.Place), State: placeState(choice.Place),
-			URL: s.urlOf(c, choice.Place, key), Use: choice.Fault == regions.Fit, Why: choice.Why()})
+			Name: choice.Place.ID, DistanceM: float64(choice.Distance), Health: placeHealth(choice.Place),
+			State: placeState(choice.Place),
+			URL:   s.urlOf(c, choice.Place, key), Use: choice.Fault == regions.Fit, Why: choice.Why()})
 	}
 	return s.answer(c, http.StatusOK, "", answer)
 }
@@ -228,7 +243,8 @@ func (s *Server) getRegions(c echo.Context) error {
 	}
 	for i := range v.Places {
 		p := &v.Places[i]
-		info := RegionInfo{Name: p.ID, Role: "standby", State: placeState(p), Health: placeHealth(p), Lat: p.Point.Lat, Lng: p.Point.Lng, URL: s.urlOf(c, p, 0),
+		info := RegionInfo{Name: p.ID, Role: "standby", State: placeState(p), Health: placeHealth(p), Lat: p.Point.Lat,
+			Lng: p.Point.Lng, URL: s.urlOf(c, p, 0),
 			LagS: p.Lag.Seconds(), Load: p.Load, CapacityRPS: p.Capacity, Spill: p.Spill, Nodes: []NodeInfo{}}
 		switch {
 		case p.Primary:

@@ -34,13 +34,16 @@ type relayer struct {
 func newRelayer() *relayer {
 	return &relayer{slots: make(chan struct{}, maxRelays), client: &http.Client{
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-		Transport: &http.Transport{DialContext: (&net.Dialer{Timeout: relayTimeout, Control: noNeighbours}).DialContext, MaxConnsPerHost: 64, MaxIdleConnsPerHost: 16, IdleConnTimeout: 30 * time.Second, ResponseHeaderTimeout: relayTimeout,
-			DisableCompression: true, MaxResponseHeaderBytes: 64 << 10}}}
+		Transport: &http.Transport{DialContext: (&net.Dialer{Timeout: relayTimeout, Control: noNeighbours}).DialContext,
+			MaxConnsPerHost: 64, MaxIdleConnsPerHost: 16, IdleConnTimeout: 30 * time.Second,
+			ResponseHeaderTimeout: relayTimeout,
+			DisableCompression:    true, MaxResponseHeaderBytes: 64 << 10}}}
 }
 
 // noNeighbours keeps relays from link-local addresses: no node is there, but the service by which clouds tell a machine its secrets is.
 func noNeighbours(_, address string, _ syscall.RawConn) error {
-	if to, err := netip.ParseAddrPort(address); err != nil || to.Addr().Unmap().IsLinkLocalUnicast() || to.Addr().IsMulticast() {
+	if to, err := netip.ParseAddrPort(address); err != nil || to.Addr().Unmap().IsLinkLocalUnicast() ||
+		to.Addr().IsMulticast() {
 		return fmt.Errorf("%s is no address of a node", address)
 	}
 	return nil
@@ -54,7 +57,8 @@ func (s *steering) relay(c echo.Context, err error, began time.Time) error {
 	case kindNotReady.name, kindStoreUnavailable.name:
 		last, began := err, time.Now()
 		for _, base := range s.helpers() {
-			if last = s.through(c, base, err); last == nil || c.Response().Committed || time.Since(began) > relayTimeout/2 {
+			if last = s.through(c, base, err); last == nil || c.Response().Committed ||
+				time.Since(began) > relayTimeout/2 {
 				break
 			}
 		}
@@ -114,7 +118,9 @@ func (s *steering) through(c echo.Context, base string, err error) error {
 	defer func() { _ = res.Body.Close() }()
 	s.steered.WithLabelValues("relay").Inc()
 	w := c.Response()
-	for _, name := range []string{"Content-Type", "Content-Length", "Cache-Control", "Etag", "Www-Authenticate", headerToken, headerRegion} {
+	for _, name := range []string{
+		"Content-Type", "Content-Length", "Cache-Control", "Etag", "Www-Authenticate", headerToken, headerRegion,
+	} {
 		if v := res.Header[name]; len(v) > 0 {
 			w.Header()[name] = v
 		}
@@ -176,7 +182,8 @@ func (s *steering) other(v *regions.View, p *regions.Place) string {
 // ask sends the read to another node, marked so that it goes no further.
 func (s *steering) ask(r *http.Request, base string) (*http.Response, error) {
 	to, err := url.Parse(base)
-	if err != nil || to.Scheme != "http" && to.Scheme != "https" || to.Host == "" || to.User != nil || strings.ContainsAny(base, "?#") { // what is appended has to be the end of the path
+	if err != nil || to.Scheme != "http" && to.Scheme != "https" || to.Host == "" || to.User != nil ||
+		strings.ContainsAny(base, "?#") { // what is appended has to be the end of the path
 		return nil, fmt.Errorf("it says that it is at %q, which is no base URL", clip(base))
 	}
 	if via := s.cfg.Reach[to.Host]; via != "" {

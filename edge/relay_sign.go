@@ -48,7 +48,9 @@ func (s relaySigns) valid(r *http.Request) bool {
 // signedPart is a read without what proxies change: the host, the base path, and how the path is escaped. Its method
 // is none of HTTP, so the signature is worth nothing at a cluster port.
 func signedPart(r *http.Request, h http.Header) *http.Request {
-	return &http.Request{Method: "relayed " + r.Method, URL: &url.URL{Path: r.URL.Path, RawQuery: r.URL.RawQuery}, Header: h}
+	return &http.Request{
+		Method: "relayed " + r.Method, URL: &url.URL{Path: r.URL.Path, RawQuery: r.URL.RawQuery}, Header: h,
+	}
 }
 
 // relayedByNode tells whether another node has passed the request on, and so has counted it against its limits.

@@ -39,19 +39,22 @@ func TestRelayIsKnownByItsSignature(t *testing.T) {
 			able.put(t, shortline.Store{ID: "a", Name: "A"})
 			able.visit(from, "/v1/route") // all that the address may ask, for the clock stands
 			var again atomic.Int64
-			front := httptest.NewServer(http.StripPrefix("/queues", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-				if r.RemoteAddr = from + ":1"; tt.change != nil {
-					tt.change(r)
-				}
-				able.server.Handler().ServeHTTP(w, r)
-				replay := httptest.NewRecorder()
-				able.server.Handler().ServeHTTP(replay, r)
-				again.Store(int64(replay.Code))
-			})))
+			front := httptest.NewServer(
+				http.StripPrefix("/queues", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+					if r.RemoteAddr = from + ":1"; tt.change != nil {
+						tt.change(r)
+					}
+					able.server.Handler().ServeHTTP(w, r)
+					replay := httptest.NewRecorder()
+					able.server.Handler().ServeHTTP(replay, r)
+					again.Store(int64(replay.Code))
+				})))
 			lame := newTestNode(t, inUSEast(&p), func(s *nodeSetup) {
 				s.edge.RelayKeys, s.faults = tt.keys, func(f *faultyStore) { f.snapshot.set(broken) }
 			})
-			p.set(nil, regionNode("us-east", virginia, "http://"+from, func(n *regions.Node) { n.Version = tt.version }),
+			p.set(nil, regionNode("us-east", virginia, "http://"+from, func(n *regions.Node) {
+				n.Version = tt.version
+			}),
 				regionNode("eu-west", dublin, front.URL+"/queues"))
 			got := lame.visit("127.0.0.1", "/v1/stores/%61?consistency=eventual")
 			front.Close()

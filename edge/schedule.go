@@ -159,7 +159,8 @@ func newOpening(state shortline.OpenState, opensAt, closesAt time.Time) *opening
 	b = appendInstant(append(b, textClosesAt...), closesAt)
 	ends[2] = len(b)
 	o.all = string(b)
-	o.open, o.opens, o.closes = o.all[:ends[0]], o.all[ends[0]+len(textOpensAt):ends[1]], o.all[ends[1]+len(textClosesAt):]
+	o.open, o.opens, o.closes = o.all[:ends[0]], o.all[ends[0]+len(textOpensAt):ends[1]],
+		o.all[ends[1]+len(textClosesAt):]
 	return o
 }
 
@@ -179,7 +180,8 @@ func appendInstant(b []byte, t time.Time) []byte {
 // internAttrs returns what is kept of a store for searches. Stores that are alike share it.
 func (s *state) internAttrs(store *shortline.Store) *attrs {
 	zone, _ := almanac.ZoneOf(store)
-	key := fmt.Sprintf("%s\x00%s\x00%s\x00%v\x00%s", store.Brand, store.Hours, zone, store.ServiceS, strings.Join(store.Tags, "\x00"))
+	key := fmt.Sprintf("%s\x00%s\x00%s\x00%v\x00%s",
+		store.Brand, store.Hours, zone, store.ServiceS, strings.Join(store.Tags, "\x00"))
 	a := s.attrs[key]
 	if a == nil {
 		a = s.newAttrs(store, zone, nil, "")
@@ -201,7 +203,8 @@ func (s *state) internAttrs(store *shortline.Store) *attrs {
 }
 
 func (s *state) newAttrs(store *shortline.Store, zone string, calendar shortline.Almanac, where string) *attrs {
-	a := &attrs{brand: strings.ToLower(store.Brand), tags: store.Tags, serviceS: store.ServiceS, schedule: s.internSchedule(store.Hours, zone, calendar, where)}
+	a := &attrs{brand: strings.ToLower(store.Brand), tags: store.Tags, serviceS: store.ServiceS,
+		schedule: s.internSchedule(store.Hours, zone, calendar, where)}
 	if loc, err := shortline.LoadTimezone(zone); err == nil {
 		a.loc = loc
 	}

@@ -43,12 +43,16 @@ func TestOpensAndCloses(t *testing.T) {
 		after time.Duration // since Monday, 09:00 in London and 04:00 in New York
 		want  [4]string
 	}{
-		{0, [4]string{closes("2026-11-23T18:00:00Z"), opens("2026-11-23T08:00:00-05:00"), always, `{"open":false,"opens_at":null,"closes_at":null}`}},
-		{4*time.Hour - time.Second, [4]string{closes("2026-11-23T18:00:00Z"), opens("2026-11-23T08:00:00-05:00"), always}},
+		{0, [4]string{closes("2026-11-23T18:00:00Z"), opens("2026-11-23T08:00:00-05:00"), always,
+			`{"open":false,"opens_at":null,"closes_at":null}`}},
+		{4*time.Hour - time.Second,
+			[4]string{closes("2026-11-23T18:00:00Z"), opens("2026-11-23T08:00:00-05:00"), always}},
 		{4 * time.Hour, [4]string{closes("2026-11-23T18:00:00Z"), closes("2026-11-23T18:00:00-05:00"), always}},
 		{9 * time.Hour, [4]string{opens("2026-11-24T08:00:00Z"), closes("2026-11-23T18:00:00-05:00"), always}},
-		{4*24*time.Hour + 15*time.Hour, [4]string{opens("2026-11-30T08:00:00Z"), opens("2026-11-28T10:00:00-05:00"), always}},
-		{5*24*time.Hour + 15*time.Hour, [4]string{opens("2026-11-30T08:00:00Z"), closes("2026-11-29T02:00:00-05:00"), always}},
+		{4*24*time.Hour + 15*time.Hour,
+			[4]string{opens("2026-11-30T08:00:00Z"), opens("2026-11-28T10:00:00-05:00"), always}},
+		{5*24*time.Hour + 15*time.Hour,
+			[4]string{opens("2026-11-30T08:00:00Z"), closes("2026-11-29T02:00:00-05:00"), always}},
 		{84 * 24 * time.Hour, [4]string{3: opens("2027-03-01T08:00:00Z")}},
 	} {
 		now := n.clock.Now()
@@ -65,7 +69,8 @@ func TestOpensAndCloses(t *testing.T) {
 				n.get(t, "/v1/nearby?lat=10&lng=20"+query+fields).want(t, 200).json(t, &got)
 				for i, want := range c.want {
 					if want != "" && got.Stores[i].String() != want {
-						t.Errorf("%v later%s%s: store %d has %s, want %s", c.after, query, fields, i, got.Stores[i], want)
+						t.Errorf("%v later%s%s: store %d has %s, want %s",
+							c.after, query, fields, i, got.Stores[i], want)
 					}
 				}
 			}
@@ -83,7 +88,9 @@ func TestOpensAndCloses(t *testing.T) {
 func TestStoreAnswersGoStale(t *testing.T) {
 	n := newTestNode(t)
 	const path = "/v1/stores/a"
-	tag := n.put(t, shortline.Store{ID: "a", Name: "A", Lat: 10, Lng: 20, Timezone: "Europe/London", Hours: "Mo-Fr 08:00-18:00"}).header.Get("ETag")
+	tag := n.put(t, shortline.Store{
+		ID: "a", Name: "A", Lat: 10, Lng: 20, Timezone: "Europe/London", Hours: "Mo-Fr 08:00-18:00",
+	}).header.Get("ETag")
 	fresh := func(after time.Duration, status int) {
 		t.Helper()
 		n.clock.advance(after)
@@ -137,9 +144,12 @@ func TestClockOfThePlace(t *testing.T) {
 	const hours = `"hours":"Mo-Fr 08:00-18:00"`
 	for _, c := range []struct{ name, body, zone, want string }{
 		{"none", `"lat":40.7587,"lng":-73.9787`, "America/New_York", opens("2026-11-23T08:00:00-05:00")},
-		{"an offset", `"lat":40.7587,"lng":-73.9787,"timezone":"EST"`, "America/New_York", opens("2026-11-23T08:00:00-05:00")},
-		{"a Windows name", `"lat":40.7587,"lng":-73.9787,"timezone":"Eastern Standard Time"`, "America/New_York", opens("2026-11-23T08:00:00-05:00")},
-		{"its own", `"lat":40.7587,"lng":-73.9787,"timezone":"Europe/Paris"`, "Europe/Paris", closes("2026-11-23T18:00:00+01:00")},
+		{"an offset", `"lat":40.7587,"lng":-73.9787,"timezone":"EST"`, "America/New_York",
+			opens("2026-11-23T08:00:00-05:00")},
+		{"a Windows name", `"lat":40.7587,"lng":-73.9787,"timezone":"Eastern Standard Time"`, "America/New_York",
+			opens("2026-11-23T08:00:00-05:00")},
+		{"its own", `"lat":40.7587,"lng":-73.9787,"timezone":"Europe/Paris"`, "Europe/Paris",
+			closes("2026-11-23T18:00:00+01:00")},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			put := n.write(t, http.MethodPut, "/v1/stores/a", `{"name":"A",`+c.body+`,`+hours+`}`)
@@ -148,7 +158,8 @@ func TestClockOfThePlace(t *testing.T) {
 			rep := n.get(t, "/v1/stores/a").want(t, 200)
 			rep.json(t, &store)
 			rep.json(t, &got)
-			if own := c.name == "its own"; store.Timezone != c.zone || store.TimezoneDerived == own || got.String() != c.want || string(put.body) != string(rep.body) {
+			if own := c.name == "its own"; store.Timezone != c.zone || store.TimezoneDerived == own ||
+				got.String() != c.want || string(put.body) != string(rep.body) {
 				t.Errorf("PUT answers %s, GET %s", put.body, rep.body)
 			}
 			var stats struct{ Timezone string }
@@ -158,7 +169,8 @@ func TestClockOfThePlace(t *testing.T) {
 			// Moved to Berlin with what was answered, it keeps the clock of Berlin unless it has one of its own.
 			moved := strings.Replace(strings.Replace(string(rep.body), "40.7587", "52.52", 1), "-73.9787", "13.4", 1)
 			n.write(t, http.MethodPut, "/v1/stores/a", moved).want(t, 200).json(t, &store)
-			if want := map[bool]string{true: "Europe/Berlin", false: "Europe/Paris"}[c.name != "its own"]; store.Timezone != want {
+			if want := map[bool]string{true: "Europe/Berlin",
+				false: "Europe/Paris"}[c.name != "its own"]; store.Timezone != want {
 				t.Errorf("moved to Berlin, its clock is that of %s", store.Timezone)
 			}
 		})
@@ -170,7 +182,9 @@ func TestHolidays(t *testing.T) {
 	n := newTestNode(t)
 	n.put(t, shortline.Store{ID: "york", Name: "A", Lat: 40.7587, Lng: -73.9787, Hours: "Mo-Su 08:00-18:00; PH off",
 		Address: &shortline.Address{State: "NY", Country: "US"}})
-	n.put(t, shortline.Store{ID: "sea", Name: "B", Lat: 40.7587, Lng: -40, Timezone: "America/New_York", Hours: "Mo-Su 08:00-18:00; PH off"})
+	n.put(t, shortline.Store{
+		ID: "sea", Name: "B", Lat: 40.7587, Lng: -40, Timezone: "America/New_York", Hours: "Mo-Su 08:00-18:00; PH off",
+	})
 	n.clock.advance(2*24*time.Hour + 10*time.Hour) // Wednesday, 14:00 in New York
 	for _, c := range []struct {
 		after     time.Duration

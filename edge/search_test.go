@@ -59,7 +59,9 @@ func TestNearbyRankedEqualsBruteForce(t *testing.T) {
 					}
 					return cmp.Compare(a.id, b.id)
 				})
-				pairs := []string{"lat", "51.5", "lng", "0", "radius", fmt.Sprint(radius), "sort", sort, "fields", "id,queue"}
+				pairs := []string{
+					"lat", "51.5", "lng", "0", "radius", fmt.Sprint(radius), "sort", sort, "fields", "id,queue",
+				}
 				if sort == "fastest" {
 					pairs = append(pairs, "speed", fmt.Sprint(speed))
 				}
@@ -80,11 +82,13 @@ func TestNearbyRankedEqualsBruteForce(t *testing.T) {
 					}
 					for i := range min(len(want), len(got)) {
 						if got[i] != want[i].id {
-							t.Fatalf("%s within %v m at %v m/s, %d a page: place %d is %s, want %+v", sort, radius, speed, limit, i, got[i], want[i])
+							t.Fatalf("%s within %v m at %v m/s, %d a page: place %d is %s, want %+v",
+								sort, radius, speed, limit, i, got[i], want[i])
 						}
 					}
 					if len(got) < min(len(want), 100) {
-						t.Errorf("%s within %v m, %d a page: %d stores, want %d", sort, radius, limit, len(got), len(want))
+						t.Errorf("%s within %v m, %d a page: %d stores, want %d",
+							sort, radius, limit, len(got), len(want))
 					}
 				}
 			}
@@ -107,15 +111,18 @@ func TestNearbyUsual(t *testing.T) {
 	if q == nil || q.UsualLength == nil || *q.UsualLength < 6 || *q.UsualLength > 8.5 {
 		t.Fatalf("the line at nine is %+v, want about 8 people", q)
 	}
-	if q.Basis != "usual" || q.Length != 2 || math.Abs(float64(q.WaitS)-60**q.UsualLength) > 30 || q.WaitLowS >= q.WaitS || q.WaitHighS <= q.WaitS {
+	if q.Basis != "usual" || q.Length != 2 || math.Abs(float64(q.WaitS)-60**q.UsualLength) > 30 ||
+		q.WaitLowS >= q.WaitS || q.WaitHighS <= q.WaitS {
 		t.Errorf("long after the last report the line is %+v", q)
 	}
 }
 
 func TestNearbyAtAFutureTime(t *testing.T) {
 	n := newTestNode(t)
-	n.put(t, shortline.Store{ID: "a", Name: "A", Lat: 10, Lng: 20, ServiceS: 60, Timezone: "America/New_York", Hours: "Mo-Su 07:00-12:00"})
-	n.put(t, shortline.Store{ID: "b", Name: "B", Lat: 10, Lng: 20.001, ServiceS: 60, Timezone: "America/New_York", Hours: "Mo-Su 10:00-20:00"})
+	n.put(t, shortline.Store{ID: "a", Name: "A", Lat: 10, Lng: 20, ServiceS: 60, Timezone: "America/New_York",
+		Hours: "Mo-Su 07:00-12:00"})
+	n.put(t, shortline.Store{ID: "b", Name: "B", Lat: 10, Lng: 20.001, ServiceS: 60, Timezone: "America/New_York",
+		Hours: "Mo-Su 10:00-20:00"})
 	n.weeks(t, 3) // Monday, 4 o'clock in New York
 	n.learn(t)
 	at := func(hours time.Duration) string { return n.clock.Now().Add(hours * time.Hour).Format(time.RFC3339) }
@@ -123,7 +130,8 @@ func TestNearbyAtAFutureTime(t *testing.T) {
 	if len(nine.Stores) != 2 || !*nine.Stores[0].Open || *nine.Stores[1].Open || nine.Stores[1].Expected != nil {
 		t.Fatalf("at nine: %+v", nine.Stores)
 	}
-	if e := nine.Stores[0].Expected; e == nil || e.Length < 7 || e.Length > 9 || math.Abs(float64(e.WaitS)-60*e.Length) > 20 || e.WaitHighS <= e.WaitS {
+	if e := nine.Stores[0].Expected; e == nil || e.Length < 7 || e.Length > 9 ||
+		math.Abs(float64(e.WaitS)-60*e.Length) > 20 || e.WaitHighS <= e.WaitS {
 		t.Errorf("at nine: %+v", e)
 	}
 	eleven := n.nearby(t, "lat", "10", "lng", "20", "at", at(7), "open_now", "true", "max_wait", "200")
@@ -134,7 +142,8 @@ func TestNearbyAtAFutureTime(t *testing.T) {
 		t.Errorf("nobody waits less than 200 s at nine, but: %+v", got.Stores)
 	}
 	// The one without a past comes last though it is nearer.
-	if got := n.nearby(t, "lat", "10", "lng", "20.001", "at", at(7), "sort", "fastest"); !slices.Equal(got.ids(), []string{"a", "b"}) {
+	if got := n.nearby(t, "lat", "10", "lng", "20.001", "at", at(7), "sort", "fastest"); !slices.Equal(got.ids(),
+		[]string{"a", "b"}) {
 		t.Errorf("fastest at eleven: %v", got.ids())
 	}
 	if got := n.nearby(t, "lat", "10", "lng", "20"); got.Stores[0].Expected != nil {
@@ -152,8 +161,10 @@ func TestNearbyRankedBadInput(t *testing.T) {
 		query, field string
 		status       int
 	}{
-		{"sort=length", "sort", 400}, {"speed=2", "speed", 422}, {"sort=fastest&speed=0", "speed", 422}, {"sort=fastest&speed=NaN", "speed", 400}, {"sort=fastest&speed=101", "speed", 422},
-		{"at=tomorrow", "at", 400}, {"at=2020-01-01T00:00:00Z", "at", 422}, {"at=2027-11-23T09:00:00Z", "at", 422}, {"at=2026-11-23T10:00:00Z&at=2026-11-23T10:00:00Z", "at", 400},
+		{"sort=length", "sort", 400}, {"speed=2", "speed", 422}, {"sort=fastest&speed=0", "speed", 422},
+		{"sort=fastest&speed=NaN", "speed", 400}, {"sort=fastest&speed=101", "speed", 422},
+		{"at=tomorrow", "at", 400}, {"at=2020-01-01T00:00:00Z", "at", 422}, {"at=2027-11-23T09:00:00Z", "at", 422},
+		{"at=2026-11-23T10:00:00Z&at=2026-11-23T10:00:00Z", "at", 400},
 	} {
 		rep := n.get(t, "/v1/nearby?lat=1&lng=2&"+c.query)
 		kind := map[int]string{400: "malformed-request", 422: "invalid-request"}[c.status]

@@ -74,7 +74,9 @@ func (c *Config) Validate() error {
 	for _, d := range []struct {
 		name  string
 		value time.Duration
-	}{{"write-hold", c.WriteHold}, {"session-wait", c.SessionWait}, {"read-limit", c.ReadLimit}, {"shutdown-timeout", c.ShutdownTimeout}, {"header-timeout", c.HeaderTimeout}, {"body-timeout", c.BodyTimeout}, {"key-uses", c.KeyUses}} {
+	}{{"write-hold", c.WriteHold}, {"session-wait", c.SessionWait}, {"read-limit", c.ReadLimit},
+		{"shutdown-timeout", c.ShutdownTimeout}, {"header-timeout", c.HeaderTimeout}, {"body-timeout", c.BodyTimeout},
+		{"key-uses", c.KeyUses}} {
 		if d.value < 0 {
 			faults = append(faults, fmt.Errorf("%s: %v is negative", d.name, d.value))
 		}
@@ -391,8 +393,9 @@ func (s *Server) httpServer(h http.Handler) *http.Server {
 		WriteTimeout:      60 * time.Second,
 		IdleTimeout:       2 * time.Minute,
 		MaxHeaderBytes:    16 << 10,
-		HTTP2:             &http.HTTP2Config{MaxConcurrentStreams: 100, MaxReceiveBufferPerConnection: 1 << 20, MaxReceiveBufferPerStream: 256 << 10, SendPingTimeout: time.Minute},
-		ErrorLog:          slog.NewLogLogger(s.log.Handler(), slog.LevelDebug),
+		HTTP2: &http.HTTP2Config{MaxConcurrentStreams: 100, MaxReceiveBufferPerConnection: 1 << 20,
+			MaxReceiveBufferPerStream: 256 << 10, SendPingTimeout: time.Minute},
+		ErrorLog: slog.NewLogLogger(s.log.Handler(), slog.LevelDebug),
 	}
 }
 
@@ -401,7 +404,9 @@ func (s *Server) state() (*state, error) {
 	if st := s.catalog.current.Load(); st != nil {
 		return st, nil
 	}
-	return nil, &apiError{kind: kindNotReady, detail: "this node is still loading its first snapshot", retryAfter: time.Second}
+	return nil, &apiError{
+		kind: kindNotReady, detail: "this node is still loading its first snapshot", retryAfter: time.Second,
+	}
 }
 
 // mediaType is the Content-Type of a request without its parameters, in lower case.

@@ -69,7 +69,8 @@ func (c *SteerConfig) validate() error {
 	if math.IsNaN(float64(c.Margin)) || c.Margin < 0 {
 		faults = append(faults, fmt.Errorf("steer-margin: %v is negative", c.Margin))
 	}
-	if u, err := url.Parse(c.URL); c.URL != "" && (err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.RawQuery != "" || u.Fragment != "" || u.User != nil) {
+	if u, err := url.Parse(c.URL); c.URL != "" && (err != nil || u.Scheme != "http" && u.Scheme != "https" ||
+		u.Host == "" || u.RawQuery != "" || u.Fragment != "" || u.User != nil) {
 		faults = append(faults, fmt.Errorf("advertise-url: %q is not a URL such as https://eu-west.example.org", c.URL))
 	}
 	return errors.Join(faults...)
@@ -90,9 +91,11 @@ type steering struct {
 }
 
 func newSteering(s *Server, deps *Deps, r prometheus.Registerer) *steering {
-	t := &steering{cfg: s.cfg.Steer, region: regions.ID(s.cfg.Region), look: deps.View, geoIP: deps.GeoIP, relays: newRelayer(), hold: max(s.cfg.SessionWait, s.cfg.WriteHold),
+	t := &steering{cfg: s.cfg.Steer, region: regions.ID(s.cfg.Region), look: deps.View, geoIP: deps.GeoIP,
+		relays: newRelayer(), hold: max(s.cfg.SessionWait, s.cfg.WriteHold),
 		steered: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "shortline_steered_total", Help: "Reads of clients that another region should serve, by what was done: hint, redirect, relay, relay_failed."}, []string{"how"})}
+			Name: "shortline_steered_total", Help: "Reads of clients that another region should serve, " +
+				"by what was done: hint, redirect, relay, relay_failed."}, []string{"how"})}
 	for _, how := range []string{"hint", "redirect", "relay", "relay_failed"} {
 		t.steered.WithLabelValues(how)
 	}
@@ -109,7 +112,8 @@ func newSteering(s *Server, deps *Deps, r prometheus.Registerer) *steering {
 // alone is the view of a node that knows of no other.
 func (s *Server) alone() *regions.View {
 	health, reason := s.Health()
-	n := regions.NodeStatus{Name: s.cfg.Region, Region: regions.ID(s.cfg.Region), Point: s.cfg.Steer.Point, Health: health, Reason: reason, API: s.cfg.Steer.URL, Version: s.cfg.Version}
+	n := regions.NodeStatus{Name: s.cfg.Region, Region: regions.ID(s.cfg.Region), Point: s.cfg.Steer.Point,
+		Health: health, Reason: reason, API: s.cfg.Steer.URL, Version: s.cfg.Version}
 	if a := s.feed.Applied(); a != nil {
 		n.Lag, n.Epoch = max(0, s.now().Sub(a.At)), a.Token.Epoch
 	}
@@ -208,7 +212,8 @@ func (s *Server) steer(next echo.HandlerFunc) echo.HandlerFunc {
 // steerable tells whether a path is a read that any region can serve. Live updates are led by their own messages.
 func steerable(path string) bool {
 	switch path {
-	case "/v1/nearby", "/v1/search", "/v1/stores", "/v1/stores/:id", "/v1/stores/:id/queue", "/v1/stores/:id/stats", "/v1/stores/:id/forecast", "/v1/accuracy", "/v1/heatmap", "/v1/map", "/v1/analytics/overview":
+	case "/v1/nearby", "/v1/search", "/v1/stores", "/v1/stores/:id", "/v1/stores/:id/queue", "/v1/stores/:id/stats",
+		"/v1/stores/:id/forecast", "/v1/accuracy", "/v1/heatmap", "/v1/map", "/v1/analytics/overview":
 		return true
 	}
 	return false
@@ -244,7 +249,8 @@ func (s *steering) better(r *http.Request, h http.Header, fixed bool) string {
 		return ""
 	}
 	best := &route.Choices[0]
-	if best.Place.ID == s.region || loc.source == sourceRegion && best.Distance > s.cfg.Margin && here(&route, s.region).Fault == regions.Fit {
+	if best.Place.ID == s.region || loc.source == sourceRegion && best.Distance > s.cfg.Margin &&
+		here(&route, s.region).Fault == regions.Fit {
 		return ""
 	}
 	base := urlFor(best.Place, regions.ClientKey(network(loc.addr)), outsider(r))

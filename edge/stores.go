@@ -53,8 +53,9 @@ func missing(id shortline.StoreID, pos *position) error {
 	if time.Since(pos.applied.At) < oldMemory {
 		return storeNotFound(id)
 	}
-	return &apiError{kind: kindNotReady, retryAfter: time.Second, detail: fmt.Sprintf("this node does not know the store %s, and has read nothing since %s; "+
-		"try again, or ask another node", id, pos.applied.At.UTC().Format(time.RFC3339))}
+	return &apiError{kind: kindNotReady, retryAfter: time.Second,
+		detail: fmt.Sprintf("this node does not know the store %s, and has read nothing since %s; "+
+			"try again, or ask another node", id, pos.applied.At.UTC().Format(time.RFC3339))}
 }
 
 // etag is the entity tag of a store as it is answered: it is another one as soon as the row, what is learned (0: nothing is
@@ -194,7 +195,8 @@ func (s *Server) getStore(c echo.Context) error {
 }
 
 func storeUnavailable(err error) error {
-	return &apiError{kind: kindStoreUnavailable, detail: "the store's database cannot be read at the moment", retryAfter: time.Second, cause: err}
+	return &apiError{kind: kindStoreUnavailable, detail: "the store's database cannot be read at the moment",
+		retryAfter: time.Second, cause: err}
 }
 
 // putStore answers PUT /v1/stores/{id}.

@@ -13,9 +13,13 @@ import (
 
 func TestStoreLife(t *testing.T) {
 	n := newTestNode(t)
-	full := shortline.Store{ID: "1001-100019", Name: "Rockefeller Center", Brand: "Starbucks", Lat: 40.7587, Lng: -73.9787,
-		Address:  &shortline.Address{Street: "30 Rockefeller Plaza", City: "New York", State: "NY", Postcode: "10111", Country: "US"},
-		Timezone: "America/New_York", Hours: "Mo-Fr 06:00-21:00; Sa-Su 07:00-20:00", Tags: []string{"mobile", "wifi"}, Phone: "+1 212", ServiceS: 45}
+	full := shortline.Store{ID: "1001-100019", Name: "Rockefeller Center", Brand: "Starbucks",
+		Lat: 40.7587, Lng: -73.9787,
+		Address: &shortline.Address{
+			Street: "30 Rockefeller Plaza", City: "New York", State: "NY", Postcode: "10111", Country: "US",
+		},
+		Timezone: "America/New_York", Hours: "Mo-Fr 06:00-21:00; Sa-Su 07:00-20:00", Tags: []string{"mobile", "wifi"},
+		Phone: "+1 212", ServiceS: 45}
 	const path = "/v1/stores/1001-100019"
 	n.get(t, path).wantProblem(t, 404, "not-found")
 
@@ -30,7 +34,8 @@ func TestStoreLife(t *testing.T) {
 	if !reflect.DeepEqual(got, full) {
 		t.Errorf("the store is %+v, want %+v", got, full)
 	}
-	if read.token(t).Less(token) || read.header.Get("ETag") != tag || tag == "" || string(read.body) != string(made.body) {
+	if read.token(t).Less(token) || read.header.Get("ETag") != tag || tag == "" ||
+		string(read.body) != string(made.body) {
 		t.Errorf("GET has ETag %s and %s, PUT had %s and %s", read.header.Get("ETag"), read.body, tag, made.body)
 	}
 	if got := read.header.Get("Cache-Control"); got != "no-cache" {
@@ -93,19 +98,26 @@ func TestStoreForms(t *testing.T) {
 	n := newTestNode(t)
 	t.Run("the id may be left out", func(t *testing.T) {
 		var got shortline.Store
-		n.write(t, "PUT", "/v1/stores/x.1_-Z", `{"name":" trimmed ","lat":0,"lng":-0,"tags":["b","a","b"],"address":{"city":" "}}`).want(t, 201).json(t, &got)
-		if want := (shortline.Store{ID: "x.1_-Z", Name: "trimmed", Tags: []string{"a", "b"}}); !reflect.DeepEqual(got, want) {
+		n.write(t, "PUT", "/v1/stores/x.1_-Z",
+			`{"name":" trimmed ","lat":0,"lng":-0,"tags":["b","a","b"],"address":{"city":" "}}`).want(t, 201).json(t,
+			&got)
+		if want := (shortline.Store{ID: "x.1_-Z", Name: "trimmed", Tags: []string{"a", "b"}}); !reflect.DeepEqual(got,
+			want) {
 			t.Errorf("stored %+v, want %+v", got, want)
 		}
 	})
 	t.Run("another id", func(t *testing.T) {
-		p := n.write(t, "PUT", "/v1/stores/x", `{"id":"y","name":"n","lat":0,"lng":0}`).wantProblem(t, 422, "invalid-request")
+		p := n.write(t, "PUT", "/v1/stores/x", `{"id":"y","name":"n","lat":0,"lng":0}`).wantProblem(t, 422,
+			"invalid-request")
 		if !slices.Equal(p.fields(), []string{"id"}) {
 			t.Errorf("the fields at fault are %v", p.fields())
 		}
 	})
 	t.Run("every fault at once", func(t *testing.T) {
-		p := n.write(t, "PUT", "/v1/stores/x", `{"name":"","lat":91,"lng":181,"timezone":"Mars/Base","hours":"whenever","service_s":-1,"tags":[""]}`).wantProblem(t, 422, "invalid-request")
+		p := n.write(t,
+			"PUT", "/v1/stores/x",
+			`{"name":"","lat":91,"lng":181,"timezone":"Mars/Base","hours":"whenever","service_s":-1,"tags":[""]}`).
+			wantProblem(t, 422, "invalid-request")
 		want := []string{"hours", "lat", "lng", "name", "service_s", "tags[0]", "timezone"}
 		if got := slices.Sorted(slices.Values(p.fields())); !slices.Equal(got, want) {
 			t.Errorf("the fields at fault are %v, want %v", got, want)
@@ -134,9 +146,13 @@ func TestImport(t *testing.T) {
 		name, contentType, body, changed string
 		badLine                          int
 	}{
-		{"CSV", "text/csv", "id,name,latitude,longitude,tags\nc1,One,1,1,wifi\nc2,Two,2,2,\nc3,Bad,91,3,\nc4,\"Fo\"\"ur\",4,4,\n",
+		{"CSV", "text/csv",
+			"id,name,latitude,longitude,tags\nc1,One,1,1,wifi\nc2,Two,2,2,\nc3,Bad,91,3,\nc4,\"Fo\"\"ur\",4,4,\n",
 			"id,name,latitude,longitude\nc1,One,1,1\nc2,Two again,2,2\n", 4},
-		{"NDJSON", "application/x-ndjson; charset=utf-8", `{"id":"c1","name":"One","lat":1,"lng":1,"tags":["wifi"]}` + "\n" + `{"id":"c2","name":"Two","lat":2,"lng":2}` + "\n{oops\n" + `{"id":"c4","name":"Fo\"ur","lat":4,"lng":4}`,
+		{"NDJSON", "application/x-ndjson; charset=utf-8",
+			`{"id":"c1","name":"One","lat":1,"lng":1,"tags":["wifi"]}` + "\n" +
+				`{"id":"c2","name":"Two","lat":2,"lng":2}` + "\n{oops\n" +
+				`{"id":"c4","name":"Fo\"ur","lat":4,"lng":4}`,
 			`{"id":"c1","name":"One","lat":1,"lng":1}` + "\n" + `{"id":"c2","name":"Two again","lat":2,"lng":2}`, 3},
 		{"GeoJSON", "application/geo+json", `{"type":"FeatureCollection","features":[
 {"type":"Feature","properties":{"id":"c1","name":"One","tags":["wifi"]},"geometry":{"type":"Point","coordinates":[1,1]}},
@@ -156,7 +172,8 @@ func TestImport(t *testing.T) {
 				return a, r
 			}
 			first, rep := load(form.body)
-			if first.Imported != 3 || first.Created != 3 || first.Updated != 0 || first.Unchanged != 0 || first.Rejected != 1 || first.ErrorsTruncated {
+			if first.Imported != 3 || first.Created != 3 || first.Updated != 0 || first.Unchanged != 0 ||
+				first.Rejected != 1 || first.ErrorsTruncated {
 				t.Errorf("the first time: %+v", first)
 			}
 			if len(first.Errors) != 1 || first.Errors[0].Line != form.badLine || len(first.Errors[0].Errors) == 0 {
@@ -186,9 +203,11 @@ func TestImportMany(t *testing.T) {
 		csv.WriteString("bad,,,\n")
 	}
 	var a importAnswer
-	n.write(t, "POST", "/v1/stores:import", csv.String(), "Content-Type: text/csv", "Accept-Encoding: identity").want(t, 200).json(t, &a)
+	n.write(t, "POST", "/v1/stores:import", csv.String(), "Content-Type: text/csv", "Accept-Encoding: identity").want(t,
+		200).json(t, &a)
 	if a.Created != 1203 || a.Rejected != 1001 || len(a.Errors) != 1000 || !a.ErrorsTruncated {
-		t.Errorf("created %d, rejected %d, named %d, truncated %v", a.Created, a.Rejected, len(a.Errors), a.ErrorsTruncated)
+		t.Errorf("created %d, rejected %d, named %d, truncated %v",
+			a.Created, a.Rejected, len(a.Errors), a.ErrorsTruncated)
 	}
 }
 
@@ -204,10 +223,12 @@ func TestImportRefused(t *testing.T) {
 		{"an empty CSV", "text/csv", "\n", "malformed-request", 400},
 		{"a JSON array", "application/x-ndjson", "[\n", "malformed-request", 400},
 		{"no GeoJSON", "application/geo+json", "hello", "malformed-request", 400},
-		{"GeoJSON that ends", "application/geo+json", `{"type":"FeatureCollection","features":[`, "malformed-request", 400},
+		{"GeoJSON that ends", "application/geo+json", `{"type":"FeatureCollection","features":[`,
+			"malformed-request", 400},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			n.write(t, "POST", "/v1/stores:import", c.body, "Content-Type: "+c.contentType).wantProblem(t, c.status, c.kind)
+			n.write(t, "POST", "/v1/stores:import", c.body, "Content-Type: "+c.contentType).wantProblem(t,
+				c.status, c.kind)
 		})
 	}
 	n.write(t, "POST", "/v1/stores:import?x=1", "id", "Content-Type: text/csv").wantProblem(t, 400, "malformed-request")

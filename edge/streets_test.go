@@ -115,7 +115,8 @@ func TestStreetsAreDescribed(t *testing.T) {
 	const extent = `"min_zoom":0,"max_zoom":14,"bounds":[-0.5,51,0.5,52]`
 	for metadata, want := range map[string]string{
 		protomapsMeta: `"protomaps",` + extent + `,"credit":[{"text":"© OpenStreetMap"`,
-		omt:           `"openmaptiles",` + extent + `,"credit":[{"text":"© A","url":"https://a.example/"},{"text":", "},{"text":"B"}]`,
+		omt: `"openmaptiles",` + extent +
+			`,"credit":[{"text":"© A","url":"https://a.example/"},{"text":", "},{"text":"B"}]`,
 	} {
 		if _, info, _ := streetNode(t, writeArchive(t, archive(metadata))); !strings.Contains(info, want) {
 			t.Errorf("got %s, want %s in it", info, want)

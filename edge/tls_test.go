@@ -24,7 +24,8 @@ func selfSigned(t testing.TB) (*tls.Config, *x509.CertPool) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	template := &x509.Certificate{SerialNumber: big.NewInt(1), IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)}, NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(time.Hour)}
+	template := &x509.Certificate{SerialNumber: big.NewInt(1), IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)},
+		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(time.Hour)}
 	der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
 	if err != nil {
 		t.Fatal(err)
@@ -35,7 +36,8 @@ func selfSigned(t testing.TB) (*tls.Config, *x509.CertPool) {
 	}
 	pool := x509.NewCertPool()
 	pool.AddCert(leaf)
-	return &tls.Config{Certificates: []tls.Certificate{{Certificate: [][]byte{der}, PrivateKey: key}}, NextProtos: []string{"h2", "http/1.1"}, MinVersion: tls.VersionTLS12}, pool
+	return &tls.Config{Certificates: []tls.Certificate{{Certificate: [][]byte{der}, PrivateKey: key}},
+		NextProtos: []string{"h2", "http/1.1"}, MinVersion: tls.VersionTLS12}, pool
 }
 
 // The public port over TLS: HTTP/2 and 1.1, with the header that keeps browsers there, and live updates over a WebSocket and both kinds of
@@ -57,7 +59,8 @@ func TestTLS(t *testing.T) {
 			t.Fatal(err)
 		}
 		_ = res.Body.Close()
-		if res.StatusCode != 200 || res.Proto != proto || res.Header.Get("Strict-Transport-Security") == "" || res.Header.Get("X-Content-Type-Options") != "nosniff" {
+		if res.StatusCode != 200 || res.Proto != proto || res.Header.Get("Strict-Transport-Security") == "" ||
+			res.Header.Get("X-Content-Type-Options") != "nosniff" {
 			t.Errorf("%s: %s %v", proto, res.Proto, res.Header)
 		}
 		events, err := c.Get(n.api + "/v1/live/sse?store=s1")
@@ -65,12 +68,15 @@ func TestTLS(t *testing.T) {
 			t.Fatal(err)
 		}
 		first := make([]byte, 32)
-		if k, err := events.Body.Read(first); err != nil || !strings.Contains(string(first[:k]), "retry") && !strings.Contains(string(first[:k]), "event") {
+		if k, err := events.Body.Read(first); err != nil || !strings.Contains(string(first[:k]), "retry") &&
+			!strings.Contains(string(first[:k]), "event") {
 			t.Errorf("events over %s: %q, %v", proto, first[:k], err)
 		}
 		_ = events.Body.Close()
 	}
-	live, _ := follow(t, n.api, client.LiveConfig{Stores: []shortline.StoreID{"s1"}}, func(c *client.Config) { c.HTTPClient = n.client })
+	live, _ := follow(t, n.api, client.LiveConfig{Stores: []shortline.StoreID{"s1"}}, func(c *client.Config) {
+		c.HTTPClient = n.client
+	})
 	await(t, live, "the snapshot", func(client.LiveEvent) bool { return true })
 	if res, err := http.Get("http://" + strings.TrimPrefix(n.api, "https://") + "/healthz"); err == nil {
 		if _ = res.Body.Close(); res.StatusCode != 400 {

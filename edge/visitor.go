@@ -31,7 +31,8 @@ func (s *Server) ownURL(r *http.Request) string {
 			scheme = "https"
 		}
 		host = cmp.Or(forwarded(r, headerHost), host)
-		if said := strings.TrimSuffix(forwarded(r, headerPrefix), "/"); len(said) <= 255 && plainPath.MatchString(said) {
+		if said := strings.TrimSuffix(forwarded(r, headerPrefix), "/"); len(said) <= 255 &&
+			plainPath.MatchString(said) {
 			prefix = said
 		}
 	}
@@ -70,7 +71,9 @@ var proxyHeaders = []string{"X-Forwarded-For", "X-Real-Ip", "Forwarded", headerP
 // proxied tells whether a request shows signs of a proxy, trusted or not. An nginx with no settings adds no header,
 // but speaks HTTP/1.0.
 func proxied(r *http.Request) bool {
-	return !r.ProtoAtLeast(1, 1) || slices.ContainsFunc(proxyHeaders, func(h string) bool { return len(r.Header[h]) > 0 })
+	return !r.ProtoAtLeast(1, 1) || slices.ContainsFunc(proxyHeaders, func(h string) bool {
+		return len(r.Header[h]) > 0
+	})
 }
 
 // outsider tells whether a loopback address would lead the visitor to the wrong machine. It goes by the host that was

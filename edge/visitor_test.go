@@ -79,8 +79,11 @@ func TestOutsidersHearOfNoLoopback(t *testing.T) {
 	var p planet
 	addrs := func(n *regions.Node) { n.Addrs = []netip.Addr{netip.MustParseAddr("127.0.0.1")} }
 	p.set(nil, regionNode("us-east", virginia, "http://127.0.0.1:1", addrs),
-		regionNode("eu-west", dublin, "http://127.0.0.1:2", addrs), regionNode("ap-northeast", tokyo, "https://ap.example"))
-	n := newTestNode(t, inUSEast(&p, func(c *edge.SteerConfig) { c.URL, c.Steer = "http://127.0.0.1:1", edge.SteerRedirect }))
+		regionNode("eu-west", dublin, "http://127.0.0.1:2", addrs),
+		regionNode("ap-northeast", tokyo, "https://ap.example"))
+	n := newTestNode(t, inUSEast(&p, func(c *edge.SteerConfig) {
+		c.URL, c.Steer = "http://127.0.0.1:1", edge.SteerRedirect
+	}))
 	for _, path := range []string{"/", "/docs", "/v1/route", "/v1/regions", "/v1/nearby?lat=53&lng=-6"} {
 		for base, want := range map[string]bool{"http://127.0.0.1:1": true, "http://shop.test": false} {
 			w := n.visit("192.0.2.1", base+path)

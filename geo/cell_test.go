@@ -27,13 +27,15 @@ func TestCellIsH3(t *testing.T) {
 			}
 		}
 	}
-	if c := CellAt(Point{47.6, -122.3}, 7); !c.Valid() || c.Res() != 7 || Distance(c.Centre(), Point{47.6, -122.3}) > 2000 {
+	if c := CellAt(Point{47.6, -122.3}, 7); !c.Valid() || c.Res() != 7 ||
+		Distance(c.Centre(), Point{47.6, -122.3}) > 2000 {
 		t.Errorf("cell of Seattle: %v around %v", c, c.Centre())
 	}
 }
 
 func TestNoCell(t *testing.T) {
-	for _, c := range []Cell{CellAt(Point{math.NaN(), 0}, 7), CellAt(Point{91, 0}, 7), CellAt(Point{0, 0}, 16), CellAt(Point{0, 0}, -1)} {
+	for _, c := range []Cell{CellAt(Point{math.NaN(), 0}, 7), CellAt(Point{91, 0}, 7), CellAt(Point{0, 0}, 16),
+		CellAt(Point{0, 0}, -1)} {
 		if c != 0 || c.Valid() || c.Centre().Valid() {
 			t.Errorf("%v around %v, want no cell", c, c.Centre())
 		}

@@ -56,7 +56,8 @@ func OpenGeoIP(path string, log *slog.Logger) (*GeoIP, error) {
 
 func (g *GeoIP) use(f *geoIPFile) {
 	g.current.Store(f)
-	g.log.Info("GeoIP database in use", "path", g.path, "type", f.reader.Metadata.DatabaseType, "built", f.built.UTC().Format(time.DateOnly))
+	g.log.Info("GeoIP database in use", "path", g.path, "type", f.reader.Metadata.DatabaseType,
+		"built", f.built.UTC().Format(time.DateOnly))
 	if age := time.Since(f.built); age > GeoIPOld {
 		g.log.Warn("the GeoIP database is old; places may be wrong", "path", g.path, "days", int(age.Hours()/24))
 	}
@@ -81,14 +82,16 @@ func readGeoIP(path string) (*geoIPFile, error) {
 	if err != nil {
 		return nil, fmt.Errorf("GeoIP database %s: %w", path, err)
 	}
-	return &geoIPFile{reader: r, stamp: geoIPStamp{info.Size(), info.ModTime()}, built: time.Unix(int64(r.Metadata.BuildEpoch), 0)}, nil
+	return &geoIPFile{reader: r, stamp: geoIPStamp{info.Size(), info.ModTime()},
+		built: time.Unix(int64(r.Metadata.BuildEpoch), 0)}, nil
 }
 
 // Find returns where the address is. ok is false where that is not known. It may be called at any time.
 func (g *GeoIP) Find(addr netip.Addr) (p Point, ok bool) {
 	var lat, lng *float64
 	result := g.current.Load().reader.Lookup(addr.Unmap())
-	if !result.Found() || result.DecodePath(&lat, "location", "latitude") != nil || result.DecodePath(&lng, "location", "longitude") != nil || lat == nil || lng == nil {
+	if !result.Found() || result.DecodePath(&lat, "location", "latitude") != nil ||
+		result.DecodePath(&lng, "location", "longitude") != nil || lat == nil || lng == nil {
 		return Point{}, false
 	}
 	p = Point{Lat: *lat, Lng: *lng}

@@ -17,7 +17,8 @@ import (
 // writeGeoIP makes a database of a few networks.
 func writeGeoIP(t *testing.T, built time.Time, places map[string]Point) []byte {
 	t.Helper()
-	w, err := mmdbwriter.New(mmdbwriter.Options{DatabaseType: "Test-City", Description: map[string]string{"en": "test"}, RecordSize: 24, BuildEpoch: built.Unix(), IncludeReservedNetworks: true})
+	w, err := mmdbwriter.New(mmdbwriter.Options{DatabaseType: "Test-City", Description: map[string]string{"en": "test"},
+		RecordSize: 24, BuildEpoch: built.Unix(), IncludeReservedNetworks: true})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -26,7 +27,10 @@ func writeGeoIP(t *testing.T, built time.Time, places map[string]Point) []byte {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := w.Insert(n, mmdbtype.Map{"location": mmdbtype.Map{"latitude": mmdbtype.Float64(p.Lat), "longitude": mmdbtype.Float64(p.Lng)}}); err != nil {
+		if err := w.Insert(n,
+			mmdbtype.Map{"location": mmdbtype.Map{
+				"latitude": mmdbtype.Float64(p.Lat), "longitude": mmdbtype.Float64(p.Lng),
+			}}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -57,7 +61,8 @@ func TestGeoIP(t *testing.T) {
 		t.Error("a file that is none was opened")
 	}
 	now := time.Now().Truncate(time.Second)
-	good := writeGeoIP(t, now.Add(-time.Hour), map[string]Point{"203.0.113.0/24": {Lat: 1, Lng: 2}, "2001:db8::/32": {Lat: 3, Lng: 4}})
+	good := writeGeoIP(t, now.Add(-time.Hour),
+		map[string]Point{"203.0.113.0/24": {Lat: 1, Lng: 2}, "2001:db8::/32": {Lat: 3, Lng: 4}})
 	put(good)
 	g, err := OpenGeoIP(path, log)
 	if err != nil {
@@ -67,7 +72,8 @@ func TestGeoIP(t *testing.T) {
 		p, _ := g.Find(netip.MustParseAddr(addr))
 		return p
 	}
-	for addr, want := range map[string]Point{"203.0.113.9": {Lat: 1, Lng: 2}, "::ffff:203.0.113.9": {Lat: 1, Lng: 2}, "2001:db8::1": {Lat: 3, Lng: 4}, "198.51.100.1": {}, "::1": {}} {
+	for addr, want := range map[string]Point{"203.0.113.9": {Lat: 1, Lng: 2}, "::ffff:203.0.113.9": {Lat: 1, Lng: 2},
+		"2001:db8::1": {Lat: 3, Lng: 4}, "198.51.100.1": {}, "::1": {}} {
 		if got := find(addr); got != want {
 			t.Errorf("%s is at %v, want %v", addr, got, want)
 		}
@@ -77,7 +83,8 @@ func TestGeoIP(t *testing.T) {
 	for i := range 40 {
 		broken[i] = 0xff
 	}
-	for name, b := range map[string][]byte{"garbage": []byte("garbage"), "cut short": good[:len(good)/2], "broken tree": broken, "empty": nil,
+	for name, b := range map[string][]byte{"garbage": []byte("garbage"), "cut short": good[:len(good)/2],
+		"broken tree": broken, "empty": nil,
 		"older": writeGeoIP(t, now.Add(-2*time.Hour), map[string]Point{"203.0.113.0/24": {Lat: 9, Lng: 9}})} {
 		put(b)
 		seen = g.look(seen)

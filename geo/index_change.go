@@ -50,7 +50,8 @@ func (tx *Tx) put(t subtree, k key, at vec) subtree {
 
 // split is the subtree of a full leaf and one more point.
 func (tx *Tx) split(t subtree, k key, at vec) subtree {
-	keys, spots := append(tx.x.keys[:0], k), append(append(make([]spot, 0, t.points()+1), spot{at, k.ref}), t.spots()...)
+	keys, spots := append(tx.x.keys[:0], k),
+		append(append(make([]spot, 0, t.points()+1), spot{at, k.ref}), t.spots()...)
 	for _, s := range t.spots() {
 		keys = append(keys, key{tx.x.paths[s.ref], s.ref})
 	}

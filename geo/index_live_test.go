@@ -496,7 +496,8 @@ func FuzzNearby(f *testing.F) {
 			within = MaxDistance * Metres(data[0]) / 255
 		}
 		c := w.crowd()
-		if err := errors.Join(x.verify(), check(x, c, last, within, 10), check(x, c, antipode(last), within, 100)); err != nil {
+		if err := errors.Join(x.verify(), check(x, c, last, within, 10),
+			check(x, c, antipode(last), within, 100)); err != nil {
 			t.Fatal(err)
 		}
 	})

@@ -292,7 +292,8 @@ func TestManyAtOnePlace(t *testing.T) {
 		}
 	}
 	for _, x := range []*Index{x, y} {
-		if err := errors.Join(x.verify(), check(x, c, Point{0, 0}, 0, 5000), check(x, c, Point{0, 180}, 0, 100)); err != nil {
+		if err := errors.Join(x.verify(), check(x, c, Point{0, 0}, 0, 5000),
+			check(x, c, Point{0, 180}, 0, 100)); err != nil {
 			t.Error(err)
 		}
 	}

@@ -159,7 +159,8 @@ func (n *inner) hold(i int, p vec) { n.widen(i, math.Sqrt(n.ball(i).c.chord2(p))
 
 // widen makes the radius of a kid's ball at least r, so that what distance says of it is true.
 func (n *inner) widen(i int, r float64) {
-	off := math.Sqrt(float64(n.x[i])*float64(n.x[i]) + float64(n.y[i])*float64(n.y[i]) + float64(n.z[i])*float64(n.z[i]))
+	off := math.Sqrt(float64(n.x[i])*float64(n.x[i]) + float64(n.y[i])*float64(n.y[i]) +
+		float64(n.z[i])*float64(n.z[i]))
 	if r += off*singleOff + roundOff; r > float64(n.r[i]) {
 		n.r[i] = math.Nextafter32(float32(r), math.MaxFloat32)
 	}

@@ -30,7 +30,8 @@ func (p Point) Valid() bool {
 func ParsePoint(s string) (p Point, err error) {
 	lat, lng, ok := strings.Cut(s, ",")
 	if !ok || strings.Contains(lng, ",") {
-		return p, fmt.Errorf("%q is not a place; write latitude, comma, longitude such as 40.7580,-73.9855", strings.TrimSpace(s))
+		return p, fmt.Errorf("%q is not a place; write latitude, comma, longitude such as 40.7580,-73.9855",
+			strings.TrimSpace(s))
 	}
 	if p.Lat, err = parseDegrees(lat); err != nil {
 		return Point{}, fmt.Errorf("the latitude %w", err)

@@ -81,7 +81,9 @@ func TestPointValid(t *testing.T) {
 			t.Errorf("%v is not valid", p)
 		}
 	}
-	for _, p := range []Point{{nan, 0}, {0, nan}, {inf, 0}, {0, -inf}, {90.0001, 0}, {-91, 0}, {0, 180.0001}, {0, -181}} {
+	for _, p := range []Point{
+		{nan, 0}, {0, nan}, {inf, 0}, {0, -inf}, {90.0001, 0}, {-91, 0}, {0, 180.0001}, {0, -181},
+	} {
 		if p.Valid() {
 			t.Errorf("%v is valid", p)
 		}

@@ -123,7 +123,8 @@ func check(x *Index, c crowd, q Point, within Metres, k int) error {
 	})
 	for i, h := range got {
 		if i == len(want) {
-			return fmt.Errorf("%d nearest of %v within %.3f m: found %d, there are %d", k, q, within, len(got), len(want))
+			return fmt.Errorf("%d nearest of %v within %.3f m: found %d, there are %d",
+				k, q, within, len(got), len(want))
 		}
 		if h.Ref != want[i].ref {
 			return fmt.Errorf("%d nearest of %v within %.3f m: number %d is %v at %.6f m, want %v at %.6f m",
@@ -200,7 +201,8 @@ func (x *Index) verifySubtree(t subtree, above int) error {
 		return nil
 	}
 	if n.len() < 2 || len(spots) <= leafMin || int(n.level) <= above {
-		return fmt.Errorf("inner node of %d kids and %d points at level %d below %d", n.len(), len(spots), n.level, above)
+		return fmt.Errorf("inner node of %d kids and %d points at level %d below %d",
+			n.len(), len(spots), n.level, above)
 	}
 	for _, s := range spots {
 		if k := (key{x.paths[s.ref], s.ref}); k.fork(n.sample) < int(n.level) {

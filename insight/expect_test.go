@@ -45,7 +45,8 @@ func (a *ahead) add(series []shortline.Rollup, loc *time.Location) {
 
 // What 32 bytes tell of the next hours is nearly as good as what all hours of the past tell.
 func TestExpectHoursAhead(t *testing.T) {
-	loc, r, start := load(t, "America/New_York"), rand.New(rand.NewPCG(1, 2)), time.Date(2026, 1, 5, 0, 0, 0, 0, time.UTC)
+	loc, r, start := load(t, "America/New_York"), rand.New(rand.NewPCG(1, 2)),
+		time.Date(2026, 1, 5, 0, 0, 0, 0, time.UTC)
 	all := map[string]*ahead{"simulated": {}}
 	for range 10 {
 		all["simulated"].add(simulated(r, loc, start, 16), loc)
@@ -57,7 +58,8 @@ func TestExpectHoursAhead(t *testing.T) {
 	for name, a := range all {
 		for _, k := range []int{1, 2, 3, 6, 12} {
 			e := a[k-1]
-			t.Logf("%s, %2d h: error %.2f, without what is kept %.2f, the model alone %.2f", name, k, e.told/e.hours, e.forgetful/e.hours, e.model/e.hours)
+			t.Logf("%s, %2d h: error %.2f, without what is kept %.2f, the model alone %.2f",
+				name, k, e.told/e.hours, e.forgetful/e.hours, e.model/e.hours)
 			if e.told > 1.16*e.model {
 				t.Errorf("%s, %d h: what is told is clearly worse than the model", name, k)
 			}
@@ -115,7 +117,8 @@ func TestModelReplaysWhatIsTold(t *testing.T) {
 		report := &Report{Length: float64(last.Sum) / float64(last.Samples), At: last.Hour.Add(time.Hour / 2)}
 		for k := range scored {
 			at := report.At.Add(time.Duration(k+1) * time.Hour)
-			if got, want := m.pending[k][k].length, m.told.Expect(report, at, loc).Length; !m.told.Known() || got != want {
+			if got, want := m.pending[k][k].length, m.told.Expect(report, at, loc).Length; !m.told.Known() ||
+				got != want {
 				t.Errorf("%s, %d h ahead: %v people, Expect says %v", zone, k+1, got, want)
 			}
 		}
@@ -128,7 +131,8 @@ func TestHoursNeverReported(t *testing.T) {
 	var mornings []shortline.Rollup
 	for h := range 3 * HoursPerWeek {
 		if h%24 >= 7 && h%24 <= 12 {
-			mornings = append(mornings, shortline.Rollup{Hour: monday.Add(time.Duration(h) * time.Hour), Samples: 4, Sum: 16, SumSq: 64})
+			mornings = append(mornings,
+				shortline.Rollup{Hour: monday.Add(time.Duration(h) * time.Hour), Samples: 4, Sum: 16, SumSq: 64})
 		}
 	}
 	now := monday.Add(3*7*24*time.Hour + 11*time.Hour)
@@ -140,7 +144,8 @@ func TestHoursNeverReported(t *testing.T) {
 		least, most float64
 	}{{"afternoon", now.Add(3 * time.Hour), false, 6, 10}, {"morning", now, true, 4, 6}} {
 		e := h.Expect(&Report{Length: 12, At: c.reported.Add(-time.Hour)}, c.reported, time.UTC)
-		if e.Seen != c.seen || e.Length < c.least || e.Length > c.most || e.Var < 0.8*scatter*(e.Length+e.Length*e.Length) {
+		if e.Seen != c.seen || e.Length < c.least || e.Length > c.most ||
+			e.Var < 0.8*scatter*(e.Length+e.Length*e.Length) {
 			t.Errorf("%s, an hour after 12 people were reported, where 4 are usual: %+v", c.name, e)
 		}
 	}

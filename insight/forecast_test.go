@@ -67,7 +67,8 @@ func judged(t *testing.T, name string, s *Scores, now time.Time) {
 		t.Fatalf("%s: scores of %d horizons", name, len(all))
 	}
 	for _, sc := range all {
-		t.Logf("%s, %2d h: error %.3f, last week %.3f, stays %.3f, band holds %.1f %%", name, sc.Horizon, sc.MAE, sc.LastWeek, sc.Stays, 100*sc.Covered)
+		t.Logf("%s, %2d h: error %.3f, last week %.3f, stays %.3f, band holds %.1f %%",
+			name, sc.Horizon, sc.MAE, sc.LastWeek, sc.Stays, 100*sc.Covered)
 		if sc.Horizon <= 6 && sc.MAE >= sc.LastWeek {
 			t.Errorf("%s, %d h: error %.3f, last week's hour %.3f", name, sc.Horizon, sc.MAE, sc.LastWeek)
 		}
@@ -184,7 +185,9 @@ func TestUnsoundRollupsDoNotCount(t *testing.T) {
 	past := simulated(rand.New(rand.NewPCG(5, 6)), time.UTC, start, 3)
 	now := start.Add(3 * 7 * 24 * time.Hour)
 	want, _ := NewModel(past, time.UTC, now).Forecast(now, nil, 24)
-	bad := append([]shortline.Rollup{{Hour: now.Add(-time.Hour)}, {Hour: start, Samples: -1, Sum: 5}, {Hour: now.Add(-2 * time.Hour), Samples: 2, Sum: 2*shortline.MaxQueueLength + 1}, {Hour: now.Add(time.Hour), Samples: 1, Sum: 999}, {Samples: 1}}, past...)
+	bad := append([]shortline.Rollup{{Hour: now.Add(-time.Hour)}, {Hour: start, Samples: -1, Sum: 5},
+		{Hour: now.Add(-2 * time.Hour), Samples: 2, Sum: 2*shortline.MaxQueueLength + 1},
+		{Hour: now.Add(time.Hour), Samples: 1, Sum: 999}, {Samples: 1}}, past...)
 	rand.New(rand.NewPCG(7, 8)).Shuffle(len(bad), func(i, j int) { bad[i], bad[j] = bad[j], bad[i] })
 	got, _ := NewModel(bad, time.UTC, now).Forecast(now, nil, 24)
 	for i := range want {

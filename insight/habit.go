@@ -152,7 +152,8 @@ func (h *Habit) setWeek(m *Model) {
 				continue
 			}
 			for _, day := range days {
-				length := m.usual(&span{slots: [quarters]Slot{Slot(day*24 + hour)}, shares: [quarters]float64{1}, n: 1}, g)
+				length := m.usual(&span{slots: [quarters]Slot{Slot(day*24 + hour)}, shares: [quarters]float64{1}, n: 1},
+					g)
 				busy[day] += length
 				total += length
 				curve[kind][hour] += length / float64(len(days))

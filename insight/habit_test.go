@@ -19,7 +19,8 @@ func TestSilenceOfThoseWhoReportEvents(t *testing.T) {
 	}{
 		{"every 5 minutes", func(int) int { return 12 }, false},
 		{"every 15 minutes, sometimes forgotten", func(int) int { return 1 + r.IntN(4) }, false},
-		{"each event, most at noon", func(hour int) int { return 1 + poisson(r, 30*math.Exp(-float64((hour-12)*(hour-12))/8)) }, true},
+		{"each event, most at noon",
+			func(hour int) int { return 1 + poisson(r, 30*math.Exp(-float64((hour-12)*(hour-12))/8)) }, true},
 	} {
 		var past []shortline.Rollup
 		for at := now.Add(-28 * 24 * time.Hour); at.Before(now); at = at.Add(time.Hour) {

@@ -44,7 +44,8 @@ func TestProfile(t *testing.T) {
 // An hour that covers two slots counts in both.
 func TestProfileOfAHalfHourZone(t *testing.T) {
 	at := time.Date(2026, 3, 2, 2, 0, 0, 0, time.UTC) // Monday 7:30 to 8:30 in Kolkata
-	p := NewProfile([]shortline.Rollup{{Hour: at, Samples: 2, Sum: 6, SumSq: 18}}, load(t, "Asia/Kolkata"), at.Add(time.Hour))
+	p := NewProfile([]shortline.Rollup{{Hour: at, Samples: 2, Sum: 6, SumSq: 18}}, load(t, "Asia/Kolkata"),
+		at.Add(time.Hour))
 	for _, s := range []Slot{7, 8} {
 		if u, ok := p.At(s); !ok || math.Abs(u.Mean-3) > 1e-9 || u.Samples != 2 {
 			t.Errorf("slot %d: %v %+v", s, ok, u)

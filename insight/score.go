@@ -92,7 +92,8 @@ func (s *Scores) weightLocked(t time.Time) float64 {
 		f := math.Exp2(-float64(age) / float64(scoreHalfLife))
 		for k := range s.sums {
 			sum := &s.sums[k]
-			sum.n, sum.model, sum.week, sum.stays, sum.covered = sum.n*f, sum.model*f, sum.week*f, sum.stays*f, sum.covered*f
+			sum.n, sum.model, sum.week, sum.stays, sum.covered = sum.n*f, sum.model*f, sum.week*f,
+				sum.stays*f, sum.covered*f
 		}
 		s.at = t
 	}

@@ -9,7 +9,8 @@ import (
 
 // zones have changes by an hour and by half an hour, offsets of half and of three quarters of an hour, and both sides of the
 // date line.
-var zones = []string{"UTC", "America/New_York", "Europe/Berlin", "Asia/Kolkata", "Asia/Kathmandu", "Australia/Lord_Howe", "Pacific/Apia",
+var zones = []string{"UTC", "America/New_York", "Europe/Berlin", "Asia/Kolkata", "Asia/Kathmandu",
+	"Australia/Lord_Howe", "Pacific/Apia",
 	"Pacific/Chatham", "Pacific/Kiritimati", "Pacific/Pago_Pago", "America/St_Johns", "Africa/Casablanca"}
 
 func load(t testing.TB, name string) *time.Location {
@@ -35,7 +36,8 @@ func TestSpansFollowTheClockOnTheWall(t *testing.T) {
 			for i := range c.n {
 				total += c.shares[i]
 				if math.Abs(want[c.slots[i]]-c.shares[i]) > 1e-9 {
-					t.Fatalf("%s %v: slot %d has share %v, want %v", zone, at, c.slots[i], c.shares[i], want[c.slots[i]])
+					t.Fatalf("%s %v: slot %d has share %v, want %v",
+						zone, at, c.slots[i], c.shares[i], want[c.slots[i]])
 				}
 			}
 			if math.Abs(total-1) > 1e-9 || c.n != len(want) {
@@ -70,7 +72,8 @@ func TestDaysOfOtherLengths(t *testing.T) {
 			}
 		}
 		if hours != test.hours || twoes != test.twoes {
-			t.Errorf("%v: %d hours, %v of them from 2 to 3; want %d and %v", test.day, hours, twoes, test.hours, test.twoes)
+			t.Errorf("%v: %d hours, %v of them from 2 to 3; want %d and %v",
+				test.day, hours, twoes, test.hours, test.twoes)
 		}
 	}
 }

@@ -37,8 +37,10 @@ func Apply(s State, c Command) (State, *RefusedError) {
 
 func (c Command) changes() int {
 	n := 0
-	for _, set := range []bool{c.Bootstrap != nil, c.Renew != nil, c.Surrender != nil, c.Intent != nil, c.Marks != nil, c.Target != nil,
-		c.Abort != nil, c.Reopen != nil, c.NewPrimary != nil, c.Finish != nil, c.Sync != nil, c.Region != nil, c.Automation != nil,
+	for _, set := range []bool{c.Bootstrap != nil, c.Renew != nil, c.Surrender != nil, c.Intent != nil, c.Marks != nil,
+		c.Target != nil,
+		c.Abort != nil, c.Reopen != nil, c.NewPrimary != nil, c.Finish != nil, c.Sync != nil, c.Region != nil,
+		c.Automation != nil,
 		c.Acknowledge != nil, c.Remark != nil, c.Restore != nil} {
 		if set {
 			n++
@@ -80,7 +82,8 @@ func (s State) apply(c Command) (State, *RefusedError) {
 	case c.Restore != nil:
 		return s.restore(c, c.Restore)
 	}
-	return s.note(Entry{At: c.At, Event: c.Remark.Event, By: c.By, Why: c.Why, Epoch: s.Epoch, Region: c.Remark.Region, Evidence: c.Remark.Evidence}), nil
+	return s.note(Entry{At: c.At, Event: c.Remark.Event, By: c.By, Why: c.Why, Epoch: s.Epoch, Region: c.Remark.Region,
+		Evidence: c.Remark.Evidence}), nil
 }
 
 func (s State) bootstrap(c Command, b *Bootstrap) (State, *RefusedError) {
@@ -88,7 +91,8 @@ func (s State) bootstrap(c Command, b *Bootstrap) (State, *RefusedError) {
 	case s.ClusterID != "" && s.ClusterID == b.ClusterID:
 		return s, refuse(RuleBootstrapped, "the cluster %s is set up already", s.Cluster)
 	case s.ClusterID != "":
-		return s, refuse(RuleCluster, "this control plane is that of the cluster %s (%s), not of %s (%s)", s.Cluster, s.ClusterID, b.Cluster, b.ClusterID)
+		return s, refuse(RuleCluster, "this control plane is that of the cluster %s (%s), not of %s (%s)",
+			s.Cluster, s.ClusterID, b.Cluster, b.ClusterID)
 	case b.Cluster == "" || b.ClusterID == "" || b.Epoch == 0:
 		return s, refuse(RuleInvalid, "a cluster needs a name, an id and an epoch above 0")
 	}
@@ -108,7 +112,8 @@ func (s State) bootstrap(c Command, b *Bootstrap) (State, *RefusedError) {
 		why = "there is no other region"
 	}
 	s = State{
-		Cluster: b.Cluster, ClusterID: b.ClusterID, Epoch: b.Epoch, Primary: b.Primary, PrimaryEpoch: b.Epoch, Regions: regions,
+		Cluster: b.Cluster, ClusterID: b.ClusterID, Epoch: b.Epoch, Primary: b.Primary, PrimaryEpoch: b.Epoch,
+		Regions:    regions,
 		Lease:      Lease{Region: b.Primary, Epoch: b.Epoch},
 		Lineage:    []Fork{{Epoch: b.Epoch, Region: b.Primary, Fork: b.Position, Timeline: b.Timeline, At: c.At}},
 		Durability: Durability{Mode: mode, Why: why, By: c.By, Since: c.At},
@@ -121,7 +126,8 @@ func (s State) bootstrap(c Command, b *Bootstrap) (State, *RefusedError) {
 func (s State) leased(region ID, epoch uint64) *RefusedError {
 	switch {
 	case epoch != s.PrimaryEpoch:
-		return refuse(RuleStaleEpoch, "the lease of epoch %d was asked for, the primary's epoch is %d", epoch, s.PrimaryEpoch)
+		return refuse(RuleStaleEpoch, "the lease of epoch %d was asked for, the primary's epoch is %d",
+			epoch, s.PrimaryEpoch)
 	case region != s.Primary:
 		return refuse(RuleNotPrimary, "%s asked for the lease, %s is primary", region, s.Primary)
 	}
@@ -194,7 +200,8 @@ func (s State) intent(c Command, in *Intent) (State, *RefusedError) {
 		return s, refuse(RuleNotPrimary, "%s is primary, not %s", s.Primary, in.From)
 	case in.To == s.Primary:
 		return s, refuse(RuleSameRegion, "%s is primary already", in.To)
-	case in.Kind != Failover && in.Kind != Switchover, in.Kind == Switchover && in.To == "", in.Automatic && in.AllowLoss:
+	case in.Kind != Failover && in.Kind != Switchover, in.Kind == Switchover && in.To == "",
+		in.Automatic && in.AllowLoss:
 		return s, refuse(RuleInvalid, "an intent to %q to %q cannot be", in.Kind, in.To)
 	}
 	if in.To != "" {
@@ -213,8 +220,10 @@ func (s State) intent(c Command, in *Intent) (State, *RefusedError) {
 	members := slices.Clone(in.Members)
 	slices.Sort(members)
 	s.Epoch = in.Epoch
-	s.Operation = &Operation{Kind: in.Kind, Epoch: in.Epoch, From: in.From, To: in.To, By: c.By, Why: c.Why, Automatic: in.Automatic, AllowLoss: in.AllowLoss,
-		Overridden: c.Force, Evidence: in.Evidence, Begun: c.At, Members: members, Step: StepIntent, Marks: []Mark{{Step: StepIntent, At: c.At, TookMS: in.WaitedMS}}}
+	s.Operation = &Operation{Kind: in.Kind, Epoch: in.Epoch, From: in.From, To: in.To, By: c.By, Why: c.Why,
+		Automatic: in.Automatic, AllowLoss: in.AllowLoss,
+		Overridden: c.Force, Evidence: in.Evidence, Begun: c.At, Members: members, Step: StepIntent,
+		Marks: []Mark{{Step: StepIntent, At: c.At, TookMS: in.WaitedMS}}}
 	return s, nil
 }
 
@@ -240,7 +249,8 @@ func (s State) members(in *Intent) *RefusedError {
 		}
 	}
 	if in.Kind == Failover && s.Durability.Mode == Degraded {
-		return refuse(RuleDegraded, "no standby had to confirm writes (%s): a failover could lose some", s.Durability.Why)
+		return refuse(RuleDegraded, "no standby had to confirm writes (%s): a failover could lose some",
+			s.Durability.Why)
 	}
 	return nil
 }
@@ -252,7 +262,8 @@ func (s State) MayAct(now time.Time) *RefusedError {
 	case s.Paused != nil:
 		return refuse(RulePaused, "the automation is paused by %s", s.Paused.By)
 	case last != nil && last.Acknowledged == nil && now.Sub(last.At) < BetweenFailovers:
-		return refuse(RuleRecentFailover, "the failover from %s to %s is not acknowledged and less than %v past", last.From, last.To, BetweenFailovers)
+		return refuse(RuleRecentFailover, "the failover from %s to %s is not acknowledged and less than %v past",
+			last.From, last.To, BetweenFailovers)
 	case now.Sub(s.AbortedAt) < AfterAbort:
 		return refuse(RuleRecentAbort, "an operation was called off less than %v ago", AfterAbort)
 	}
@@ -269,7 +280,8 @@ func (s State) operation(epoch uint64) (*Operation, *RefusedError) {
 	return &op, nil
 }
 
-var stepOrder = []Step{StepIntent, StepLease, StepReadOnly, StepCatchUp, StepDetach, StepTarget, StepPromote, StepPrimary, StepFollow}
+var stepOrder = []Step{StepIntent, StepLease, StepReadOnly, StepCatchUp, StepDetach, StepTarget, StepPromote,
+	StepPrimary, StepFollow}
 
 // Before tells whether s comes before t.
 func (s Step) Before(t Step) bool { return slices.Index(stepOrder, s) < slices.Index(stepOrder, t) }
@@ -310,7 +322,8 @@ func (s State) target(t *Target) (State, *RefusedError) {
 	case op.Kind == Switchover && t.Region != op.To:
 		return s, refuse(RuleInvalid, "the switchover is to %s, not to %s", op.To, t.Region)
 	case t.Position < op.Floor && !t.Covers && !op.AllowLoss:
-		return s, refuse(RuleDataLoss, "%s holds the log up to %v, a target before it held %v", t.Region, t.Position, op.Floor)
+		return s, refuse(RuleDataLoss, "%s holds the log up to %v, a target before it held %v",
+			t.Region, t.Position, op.Floor)
 	}
 	if why := s.mayLead(t.Region, append([]Rule{RuleDrained}, op.Overridden...)); why != nil {
 		return s, why
@@ -342,7 +355,8 @@ func (s State) abort(c Command, a *Abort) (State, *RefusedError) {
 		return s, refuse(RuleTargetCommitted, "%s is committed as the target: this goes forward only", op.Target)
 	}
 	s.Epoch++
-	s = s.note(Entry{At: c.At, Event: string(op.Kind) + "-aborted", By: c.By, Why: c.Why, Epoch: s.Epoch, From: op.From, To: op.To, Automatic: op.Automatic,
+	s = s.note(Entry{At: c.At, Event: string(op.Kind) + "-aborted", By: c.By, Why: c.Why, Epoch: s.Epoch, From: op.From,
+		To: op.To, Automatic: op.Automatic,
 		Evidence: op.Evidence, Overridden: op.Overridden, Steps: op.Marks})
 	op.Kind, op.Epoch, op.Target, op.Position, op.Names = Reinstate, s.Epoch, op.From, 0, s.Names
 	op.By, op.Why, op.Step = c.By, c.Why, StepTarget
@@ -361,11 +375,13 @@ func (s State) reopen(c Command, r *Reopen) (State, *RefusedError) {
 	case s.PrimaryEpoch == op.Epoch:
 		return s, refuse(RuleTargetCommitted, "%s is primary already", op.Target)
 	case !op.covered() && s.Durability.Mode == Degraded && !r.AllowLoss:
-		return s, refuse(RuleDegraded, "no standby had to confirm writes (%s): without %s some could be lost", s.Durability.Why, op.From)
+		return s, refuse(RuleDegraded, "no standby had to confirm writes (%s): without %s some could be lost",
+			s.Durability.Why, op.From)
 	}
 	s.Epoch++
 	lost := op.Target
-	s = s.note(Entry{At: c.At, Event: "reopened", By: c.By, Why: c.Why, Epoch: s.Epoch, Region: lost, From: op.From, Evidence: r.Evidence, Steps: op.Marks})
+	s = s.note(Entry{At: c.At, Event: "reopened", By: c.By, Why: c.Why, Epoch: s.Epoch, Region: lost, From: op.From,
+		Evidence: r.Evidence, Steps: op.Marks})
 	if op.Decided() && op.Kind != Reinstate {
 		// What it had when it was chosen must not be missing from who takes its place; what it wrote since counts for nothing.
 		op.Floor = max(op.Floor, op.Position)
@@ -436,7 +452,9 @@ func (s State) confirmers(c Command, op *Operation, same bool) State {
 	switch {
 	case s.Durability.Mode == Async:
 	case len(op.Names) == 0:
-		s.Durability = Durability{Mode: Degraded, Why: "no standby follows " + string(s.Primary) + " yet", By: c.By, Since: c.At}
+		s.Durability = Durability{
+			Mode: Degraded, Why: "no standby follows " + string(s.Primary) + " yet", By: c.By, Since: c.At,
+		}
 	case s.Durability.Mode != Quorum:
 		// Whoever is asked in the next failover must have this epoch's first row, and with it all that the primary began with.
 		s.Durability = Durability{Mode: Quorum, By: c.By, Since: c.At}
@@ -454,7 +472,8 @@ func (s State) finish(c Command, f *Finish) (State, *RefusedError) {
 	}
 	op.add(f.Marks)
 	s.Operation = nil
-	return s.note(Entry{At: c.At, Event: string(op.Kind), By: op.By, Why: op.Why, Epoch: op.Epoch, From: op.From, To: op.Target, Automatic: op.Automatic,
+	return s.note(Entry{At: c.At, Event: string(op.Kind), By: op.By, Why: op.Why, Epoch: op.Epoch, From: op.From,
+		To: op.Target, Automatic: op.Automatic,
 		Evidence: op.Evidence, Overridden: op.Overridden, PauseMS: f.PauseMS, Steps: op.Marks}), nil
 }
 
@@ -497,7 +516,8 @@ func (s State) region(c Command, ch *Change) (State, *RefusedError) {
 		r.Duty, r.Why, r.Since = ch.To, c.Why, c.At
 		r.Held = r.Held && ch.To != Active
 	})
-	return s.note(Entry{At: c.At, Event: event, By: c.By, Why: c.Why, Epoch: s.Epoch, Region: ch.Region, Overridden: c.Force}), nil
+	return s.note(Entry{At: c.At, Event: event, By: c.By, Why: c.Why, Epoch: s.Epoch, Region: ch.Region,
+		Overridden: c.Force}), nil
 }
 
 // mayDrain tells why a region has to stay on. What the others can carry is not known here.
@@ -566,17 +586,21 @@ func (s State) restore(c Command, r *Restore) (State, *RefusedError) {
 	}
 	s.Epoch = max(s.Epoch+1, r.Epoch)
 	if s.Durability.Mode != Async {
-		s.Durability = Durability{Mode: Degraded, Why: "the control state was restored from a backup", By: c.By, Since: c.At}
+		s.Durability = Durability{
+			Mode: Degraded, Why: "the control state was restored from a backup", By: c.By, Since: c.At,
+		}
 	}
 	s.Sync, s.Names, s.AbortedAt = nil, nil, c.At
 	s.Attempt++
 	s.Generation++
-	s.Operation = &Operation{Kind: Reinstate, Epoch: s.Epoch, From: s.Primary, Target: primary, By: c.By, Why: c.Why, Overridden: c.Force,
-		Restored: r.Database, Begun: c.At, Step: StepTarget, Marks: []Mark{{Step: StepTarget, At: c.At}}}
+	s.Operation = &Operation{Kind: Reinstate, Epoch: s.Epoch, From: s.Primary, Target: primary, By: c.By, Why: c.Why,
+		Overridden: c.Force,
+		Restored:   r.Database, Begun: c.At, Step: StepTarget, Marks: []Mark{{Step: StepTarget, At: c.At}}}
 	if r.Database {
 		for _, id := range without(s.Databases(), primary) {
 			s = s.withRegion(id, func(region *RegionState) {
-				region.Rebuild, region.Why, region.Since = true, "the database of "+string(primary)+" was restored from a backup", c.At
+				region.Rebuild, region.Why, region.Since = true,
+					"the database of "+string(primary)+" was restored from a backup", c.At
 			})
 		}
 	}

@@ -12,8 +12,10 @@ var t0 = time.Date(2026, 11, 23, 9, 0, 0, 0, time.UTC)
 // three is a cluster of a (primary), b and c, all in the sync set.
 func three(t *testing.T) State {
 	t.Helper()
-	s := must(t, State{}, Command{At: t0, Bootstrap: &Bootstrap{Cluster: "test", ClusterID: "1", Primary: "a", Epoch: 1, Timeline: 1, Position: 100,
-		Regions: []Region{{ID: "a"}, {ID: "b"}, {ID: "c"}}}})
+	s := must(t, State{},
+		Command{At: t0,
+			Bootstrap: &Bootstrap{Cluster: "test", ClusterID: "1", Primary: "a", Epoch: 1, Timeline: 1, Position: 100,
+				Regions: []Region{{ID: "a"}, {ID: "b"}, {ID: "c"}}}})
 	s = must(t, s, Command{At: t0, Sync: &SyncChange{Move: Grow, Region: "b", Attempt: s.Attempt}})
 	s = must(t, s, Command{At: t0, Sync: &SyncChange{Move: Grow, Region: "c", Attempt: s.Attempt}})
 	return must(t, s, Command{At: t0, Sync: &SyncChange{Move: Whole, Attempt: s.Attempt}})
@@ -32,7 +34,8 @@ func must(t *testing.T, s State, commands ...Command) State {
 			t.Fatalf("%+v changed the state before it:\n%s\n%s", c, before, after)
 		}
 		var read State
-		if err := json.Unmarshal([]byte(snapshot(t, next)), &read); err != nil || snapshot(t, read) != snapshot(t, next) {
+		if err := json.Unmarshal([]byte(snapshot(t, next)), &read); err != nil ||
+			snapshot(t, read) != snapshot(t, next) {
 			t.Fatalf("state does not survive a snapshot: %v", err)
 		}
 		s = next
@@ -70,12 +73,16 @@ func TestBootstrapOnce(t *testing.T) {
 	refused(t, s, RuleInvalid, Command{})
 	refused(t, s, RuleInvalid, Command{Acknowledge: &Acknowledge{}, Abort: &Abort{}})
 	refused(t, State{}, RuleInvalid, Command{Bootstrap: &Bootstrap{Cluster: "x"}})
-	refused(t, State{}, RuleUnknownRegion, Command{Bootstrap: &Bootstrap{Cluster: "x", ClusterID: "1", Epoch: 1, Primary: "w", Regions: []Region{{ID: "w", Witness: true}}}})
+	refused(t, State{}, RuleUnknownRegion,
+		Command{Bootstrap: &Bootstrap{
+			Cluster: "x", ClusterID: "1", Epoch: 1, Primary: "w", Regions: []Region{{ID: "w", Witness: true}},
+		}})
 }
 
 func TestLease(t *testing.T) {
 	s := three(t)
-	s = must(t, s, Command{Renew: &Renew{"a", 1, "n1", 1500}}, Command{Renew: &Renew{"a", 1, "n2", 1500}}, Command{Renew: &Renew{"a", 1, "n1", 1500}})
+	s = must(t, s, Command{Renew: &Renew{"a", 1, "n1", 1500}}, Command{Renew: &Renew{"a", 1, "n2", 1500}},
+		Command{Renew: &Renew{"a", 1, "n1", 1500}})
 	if s.Lease.Renewals != 3 || s.Lease.Holders["n1"] != 3 || s.Lease.Holders["n2"] != 2 {
 		t.Errorf("%+v", s.Lease)
 	}
@@ -96,7 +103,8 @@ func TestLease(t *testing.T) {
 	s = must(t, s, Command{Surrender: &Surrender{"a", 1, "n2"}})
 	s = must(t, s, Command{Target: &Target{Epoch: 2, Region: "b", Position: 200, Names: []ID{"c"}}})
 	refused(t, s, RuleStaleEpoch, Command{Renew: &Renew{"b", 2, "n3", 1500}})
-	s = must(t, s, Command{NewPrimary: &NewPrimary{Promotion: Promotion{Epoch: 2, Fork: 201, Timeline: 2}, Region: "b"}})
+	s = must(t, s,
+		Command{NewPrimary: &NewPrimary{Promotion: Promotion{Epoch: 2, Fork: 201, Timeline: 2}, Region: "b"}})
 	s = must(t, s, Command{Renew: &Renew{"b", 2, "n3", 1500}})
 	refused(t, s, RuleStaleEpoch, Command{Renew: &Renew{"a", 1, "n1", 1500}})
 	for i := range 2 * maxHolders {
@@ -108,7 +116,9 @@ func TestLease(t *testing.T) {
 }
 
 func failover(epoch uint64) Command {
-	return Command{At: t0, Intent: &Intent{Kind: Failover, Epoch: epoch, From: "a", Members: []ID{"c", "b"}, Automatic: true}}
+	return Command{
+		At: t0, Intent: &Intent{Kind: Failover, Epoch: epoch, From: "a", Members: []ID{"c", "b"}, Automatic: true},
+	}
 }
 
 func TestIntentRules(t *testing.T) {
@@ -154,12 +164,15 @@ func TestIntentRules(t *testing.T) {
 		{"to a held one", held, to("b"), RuleHeld},
 		{"to a held one, forced", held, intent(func(c *Command) { c.Intent.To = "b"; c.Force = []Rule{RuleHeld} }), ""},
 		{"to a drained one", drained, to("b"), RuleDrained},
-		{"to one that is rebuilt", rebuild, intent(func(c *Command) { c.Intent.To = "b"; c.Force = Forceables() }), RuleLineage},
+		{"to one that is rebuilt", rebuild, intent(func(c *Command) { c.Intent.To = "b"; c.Force = Forceables() }),
+			RuleLineage},
 		{"a member silent", s, intent(func(c *Command) { c.Intent.Members = []ID{"b"} }), RuleMembersSilent},
 		{"all silent", s, intent(func(c *Command) { c.Intent.Members = nil; loss(c) }), RuleMembersSilent},
-		{"the target silent", s, intent(func(c *Command) { c.Intent.Members = []ID{"b"}; c.Intent.To = "c"; loss(c) }), RuleMembersSilent},
+		{"the target silent", s, intent(func(c *Command) { c.Intent.Members = []ID{"b"}; c.Intent.To = "c"; loss(c) }),
+			RuleMembersSilent},
 		{"a member silent, loss allowed", s, intent(func(c *Command) { c.Intent.Members = []ID{"b"}; loss(c) }), ""},
-		{"the primary as a member", s, intent(func(c *Command) { c.Intent.Members = []ID{"a", "b", "c"} }), RuleUnknownRegion},
+		{"the primary as a member", s, intent(func(c *Command) { c.Intent.Members = []ID{"a", "b", "c"} }),
+			RuleUnknownRegion},
 		{"automatic and lossy", s, intent(func(c *Command) { c.Intent.AllowLoss = true }), RuleInvalid},
 		{"paused", paused, failover(2), RulePaused},
 		{"paused, by people", paused, intent(human), ""},
@@ -192,29 +205,36 @@ func TestFailoverToItsEnd(t *testing.T) {
 	refused(t, s, RuleNoTarget, Command{Reopen: &Reopen{Epoch: 2}})
 	refused(t, s, RuleOperation, Command{Region: &Change{Region: "c", To: Draining}})
 	refused(t, s, RuleOperation, Command{Sync: &SyncChange{Move: Narrow, Region: "c", Attempt: s.Attempt}})
-	s = must(t, s, Command{At: t0, Marks: &Marks{2, []Mark{{Step: StepLease}}}}, Command{At: t0, Target: &Target{Epoch: 2, Region: "b", Position: 200, Names: []ID{"c"}}})
+	s = must(t, s, Command{At: t0, Marks: &Marks{2, []Mark{{Step: StepLease}}}},
+		Command{At: t0, Target: &Target{Epoch: 2, Region: "b", Position: 200, Names: []ID{"c"}}})
 	refused(t, s, RuleTargetCommitted, Command{Target: &Target{Epoch: 2, Region: "c", Position: 300}})
 	refused(t, s, RuleTargetCommitted, Command{Abort: &Abort{2}})
 	refused(t, s, RuleTargetCommitted, Command{NewPrimary: &NewPrimary{Promotion: Promotion{Epoch: 2}, Region: "c"}})
 	refused(t, s, RuleNoTarget, Command{Finish: &Finish{Epoch: 2}})
-	s = must(t, s, Command{At: t0, NewPrimary: &NewPrimary{Promotion: Promotion{Epoch: 2, Fork: 201, Timeline: 2}, Region: "b"}})
-	if s.Primary != "b" || s.PrimaryEpoch != 2 || !s.Regions["a"].Held || !reflect.DeepEqual(s.Sync, []ID{"c"}) || s.Durability.Mode != Quorum || s.Generation != 2 || s.LastAutomatic.To != "b" {
+	s = must(t, s,
+		Command{At: t0, NewPrimary: &NewPrimary{Promotion: Promotion{Epoch: 2, Fork: 201, Timeline: 2}, Region: "b"}})
+	if s.Primary != "b" || s.PrimaryEpoch != 2 || !s.Regions["a"].Held || !reflect.DeepEqual(s.Sync, []ID{"c"}) ||
+		s.Durability.Mode != Quorum || s.Generation != 2 || s.LastAutomatic.To != "b" {
 		t.Errorf("%+v", s)
 	}
 	refused(t, s, RuleTargetCommitted, Command{Reopen: &Reopen{Epoch: 2}})
 	s = must(t, s, Command{At: t0, Finish: &Finish{Epoch: 2, PauseMS: 1500}})
-	if last := s.History[len(s.History)-1]; s.Operation != nil || last.Event != "failover" || last.PauseMS != 1500 || last.To != "b" || !last.Automatic {
+	if last := s.History[len(s.History)-1]; s.Operation != nil || last.Event != "failover" || last.PauseMS != 1500 ||
+		last.To != "b" || !last.Automatic {
 		t.Errorf("%+v", last)
 	}
 	// The old primary may confirm only where nobody else does, and leads only once it is undrained.
 	refused(t, s, RuleHeld, Command{Sync: &SyncChange{Move: Grow, Region: "a", Attempt: s.Attempt}})
-	refused(t, s, RuleHeld, Command{Intent: &Intent{Kind: Switchover, Epoch: 3, From: "b", To: "a", Members: []ID{"a", "c"}}})
+	refused(t, s, RuleHeld,
+		Command{Intent: &Intent{Kind: Switchover, Epoch: 3, From: "b", To: "a", Members: []ID{"a", "c"}}})
 	s = must(t, s, Command{At: t0, Region: &Change{Region: "a", To: Active}})
 	s = must(t, s, Command{Sync: &SyncChange{Move: Grow, Region: "a", Attempt: s.Attempt}})
 }
 
 func TestAbandonedTargets(t *testing.T) {
-	s := must(t, three(t), failover(2), Command{Target: &Target{Epoch: 2, Region: "b", Position: 200, Names: []ID{"c"}}}, Command{At: t0, Reopen: &Reopen{Epoch: 2}})
+	s := must(t, three(t), failover(2),
+		Command{Target: &Target{Epoch: 2, Region: "b", Position: 200, Names: []ID{"c"}}},
+		Command{At: t0, Reopen: &Reopen{Epoch: 2}})
 	if s.Epoch != 3 || s.Operation.Decided() || !s.Regions["b"].Rebuild || s.Primary != "a" || s.PrimaryEpoch != 1 {
 		t.Fatalf("%+v", s)
 	}
@@ -222,7 +242,8 @@ func TestAbandonedTargets(t *testing.T) {
 	refused(t, s, RuleUnknownRegion, Command{Target: &Target{Epoch: 3, Region: "b", Position: 200}})
 	refused(t, s, RuleDataLoss, Command{Target: &Target{Epoch: 3, Region: "c", Position: 199}})
 	must(t, s, Command{Target: &Target{Epoch: 3, Region: "c", Position: 1, Covers: true}})
-	c := must(t, s, Command{Target: &Target{Epoch: 3, Region: "c", Position: 200}}, Command{NewPrimary: &NewPrimary{Promotion: Promotion{Epoch: 3, Fork: 300}, Region: "c"}})
+	c := must(t, s, Command{Target: &Target{Epoch: 3, Region: "c", Position: 200}},
+		Command{NewPrimary: &NewPrimary{Promotion: Promotion{Epoch: 3, Fork: 300}, Region: "c"}})
 	if f, _ := c.Fork(); f.Fork != 200 || c.Durability.Mode != Degraded {
 		t.Errorf("%+v %+v", f, c.Durability)
 	}
@@ -230,8 +251,10 @@ func TestAbandonedTargets(t *testing.T) {
 	if back.Epoch != 4 || back.Operation.Target != "a" || back.Operation.Kind != Reinstate {
 		t.Errorf("%+v", back.Operation)
 	}
-	back = must(t, back, Command{At: t0, NewPrimary: &NewPrimary{Promotion: Promotion{Epoch: 4}, Region: "a"}}, Command{At: t0, Finish: &Finish{Epoch: 4}})
-	if back.Regions["a"].Held || back.LastAutomatic != nil || !reflect.DeepEqual(back.Sync, []ID{"b", "c"}) || back.Lineage[1].Same != true {
+	back = must(t, back, Command{At: t0, NewPrimary: &NewPrimary{Promotion: Promotion{Epoch: 4}, Region: "a"}},
+		Command{At: t0, Finish: &Finish{Epoch: 4}})
+	if back.Regions["a"].Held || back.LastAutomatic != nil || !reflect.DeepEqual(back.Sync, []ID{"b", "c"}) ||
+		back.Lineage[1].Same != true {
 		t.Errorf("%+v", back)
 	}
 	refused(t, back, RuleLineage, Command{Sync: &SyncChange{Move: Grow, Region: "b", Attempt: back.Attempt}})
@@ -310,7 +333,8 @@ func TestRestore(t *testing.T) {
 	if s.Epoch != 9 || s.Operation.Target != "a" || s.Durability.Mode != Degraded || s.TakesWrites("a", 1) {
 		t.Errorf("%+v", s)
 	}
-	s = must(t, s, Command{At: t0, NewPrimary: &NewPrimary{Promotion: Promotion{Epoch: 9}, Region: "a"}}, Command{At: t0, Finish: &Finish{Epoch: 9}})
+	s = must(t, s, Command{At: t0, NewPrimary: &NewPrimary{Promotion: Promotion{Epoch: 9}, Region: "a"}},
+		Command{At: t0, Finish: &Finish{Epoch: 9}})
 	if !s.TakesWrites("a", 9) || s.Durability.Mode != Degraded {
 		t.Errorf("%+v", s)
 	}
@@ -325,7 +349,8 @@ func TestRestoreOfADatabase(t *testing.T) {
 			t.Errorf("%s is not built anew", id)
 		}
 	}
-	s = must(t, s, Command{At: t0, NewPrimary: &NewPrimary{Promotion: Promotion{Epoch: 9, Fork: 500}, Region: "a"}}, Command{At: t0, Finish: &Finish{Epoch: 9}})
+	s = must(t, s, Command{At: t0, NewPrimary: &NewPrimary{Promotion: Promotion{Epoch: 9, Fork: 500}, Region: "a"}},
+		Command{At: t0, Finish: &Finish{Epoch: 9}})
 	if f, _ := s.Fork(); f.Fork != 1 || f.Same || s.Regions["a"].Rebuild {
 		t.Errorf("%+v, %+v", f, s.Regions["a"])
 	}

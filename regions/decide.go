@@ -83,7 +83,8 @@ func (s Situation) lining(p Policy) Action {
 		case st.Streaming && s.Renewed < p.SuspectGone:
 			return Action{}
 		case id != best && next.Do == Nothing:
-			next = Action{Do: DoLineUp, Region: id, Behind: best, Why: fmt.Sprintf("%s does not answer, and can acknowledge nothing", s.State.Primary)}
+			next = Action{Do: DoLineUp, Region: id, Behind: best,
+				Why: fmt.Sprintf("%s does not answer, and can acknowledge nothing", s.State.Primary)}
 		}
 	}
 	return next
@@ -123,14 +124,25 @@ func (s Situation) underWay(p Policy) Action {
 	if target.Silent < patience && target.Failing < patience || s.InHand < patience {
 		return Action{Do: Resume, Why: "the target is " + string(op.Target)}
 	}
-	evidence := []string{fmt.Sprintf("%s has not answered for %v%s", op.Target, max(target.Silent, target.Failing).Round(time.Second), because(target.Err))}
+	evidence := []string{fmt.Sprintf("%s has not answered for %v%s",
+		op.Target, max(target.Silent, target.Failing).Round(time.Second), because(target.Err))}
 	switch {
 	case op.Kind == Reinstate && s.State.Durability.Mode == Degraded && !op.AllowLoss:
-		return Action{Do: Resume, Evidence: evidence, Blocked: []*RefusedError{refuse(RuleDegraded, "only %s is known to have all writes, and it does not answer", op.Target)}}
+		return Action{
+			Do: Resume, Evidence: evidence,
+			Blocked: []*RefusedError{
+				refuse(RuleDegraded, "only %s is known to have all writes, and it does not answer", op.Target),
+			},
+		}
 	case s.replaceable(op):
 		return Action{Do: Reopened, Why: evidence[0], Evidence: evidence}
 	}
-	return Action{Do: Resume, Evidence: evidence, Blocked: []*RefusedError{refuse(RuleMembersSilent, "nobody answers who is known to hold what %s does", op.Target)}}
+	return Action{
+		Do: Resume, Evidence: evidence,
+		Blocked: []*RefusedError{
+			refuse(RuleMembersSilent, "nobody answers who is known to hold what %s does", op.Target),
+		},
+	}
 }
 
 // undecided looks at an operation that has no target yet, and could be called off.
@@ -140,9 +152,11 @@ func (s Situation) undecided(op *Operation, p Policy) Action {
 	case !stuck:
 		return Action{Do: Resume, Why: "the operation goes on"}
 	case s.sourceWorks(op):
-		return Action{Do: CallOff, Why: fmt.Sprintf("it was stuck after the step %q for %v, and %s answers", op.Step, s.InHand.Round(time.Second), op.From)}
+		return Action{Do: CallOff, Why: fmt.Sprintf("it was stuck after the step %q for %v, and %s answers",
+			op.Step, s.InHand.Round(time.Second), op.From)}
 	case op.Kind == Switchover && s.State.Durability.Mode != Degraded && s.allReady(s.State.Sync):
-		return Action{Do: Reopened, Why: string(op.From) + " died during the switchover", Evidence: []string{"its agent: " + s.Sights[op.From].Err}}
+		return Action{Do: Reopened, Why: string(op.From) + " died during the switchover",
+			Evidence: []string{"its agent: " + s.Sights[op.From].Err}}
 	}
 	return Action{Do: Resume, Why: "it waits for the members, or for " + string(op.From)}
 }
@@ -176,7 +190,8 @@ func (s Situation) replaceable(op *Operation) bool {
 // holds tells whether a member has all that the committed target had.
 func (s Situation) holds(op *Operation, id ID) bool {
 	st := s.Sights[id].Status
-	return st.Role == RoleStandby && (st.Epoch == s.State.PrimaryEpoch && st.Position >= op.Position || st.Epoch > s.State.PrimaryEpoch && st.Epoch <= op.Epoch)
+	return st.Role == RoleStandby && (st.Epoch == s.State.PrimaryEpoch && st.Position >= op.Position ||
+		st.Epoch > s.State.PrimaryEpoch && st.Epoch <= op.Epoch)
 }
 
 // ChooseTarget picks the target of the operation under way from the answers of its members once they are detached. Who is
@@ -200,7 +215,8 @@ func ChooseTarget(s State, positions map[ID]DatabaseStatus) (*Target, *RefusedEr
 			}
 		case st.Epoch != s.PrimaryEpoch && !(covers(id) && op.Floor > 0):
 			if needed {
-				return nil, refuse(RuleLineage, "%s has come to epoch %d, the old primary's was %d", id, st.Epoch, s.PrimaryEpoch)
+				return nil, refuse(RuleLineage, "%s has come to epoch %d, the old primary's was %d",
+					id, st.Epoch, s.PrimaryEpoch)
 			}
 		default:
 			candidates = append(candidates, id)
@@ -232,7 +248,8 @@ func ChooseTarget(s State, positions map[ID]DatabaseStatus) (*Target, *RefusedEr
 	best := candidates[0]
 	t := &Target{Epoch: op.Epoch, Region: best, Position: positions[best].Position, Covers: covers(best)}
 	if t.Position < op.Floor && !t.Covers && !op.AllowLoss {
-		return nil, refuse(RuleDataLoss, "%s holds the log up to %v, a target before it held %v", best, t.Position, op.Floor)
+		return nil, refuse(RuleDataLoss, "%s holds the log up to %v, a target before it held %v",
+			best, t.Position, op.Floor)
 	}
 	t.Names = s.confirmersOf(op, best)
 	return t, nil
@@ -241,7 +258,8 @@ func ChooseTarget(s State, positions map[ID]DatabaseStatus) (*Target, *RefusedEr
 // linedUp tells whether a standby follows another one that is detached: it confirms nothing to the old primary and has no more than that one.
 func linedUp(st DatabaseStatus, positions map[ID]DatabaseStatus) bool {
 	up, ok := positions[st.Upstream]
-	return ok && st.Role == RoleStandby && up.Role == RoleStandby && !up.Streaming && st.Epoch == up.Epoch && st.Position <= up.Position
+	return ok && st.Role == RoleStandby && up.Role == RoleStandby && !up.Streaming && st.Epoch == up.Epoch &&
+		st.Position <= up.Position
 }
 
 func boolFirst(first bool) int {
@@ -287,19 +305,28 @@ func (s Situation) keep(p Policy, now time.Time) Action {
 		return Action{Why: "the primary stays read-only until it is known that it has all of its log"}
 	}
 	if primary.ReadOnly && primary.Epoch < s.State.PrimaryEpoch {
-		return Action{Why: "the primary stays read-only", Blocked: []*RefusedError{refuse(RuleStaleEpoch, "the database of %s is of epoch %d and the control plane in epoch %d: "+
-			"a backup was restored; begin a new epoch with shortline control restore --database-restored", s.State.Primary, primary.Epoch, s.State.PrimaryEpoch)}}
+		return Action{Why: "the primary stays read-only",
+			Blocked: []*RefusedError{refuse(RuleStaleEpoch,
+				"the database of %s is of epoch %d and the control plane in epoch %d: "+
+					"a backup was restored; begin a new epoch with shortline control restore --database-restored",
+				s.State.Primary, primary.Epoch, s.State.PrimaryEpoch)}}
 	}
 	if primary.ReadOnly {
-		return Action{Do: DoWritable, Region: s.State.Primary, Why: "no operation is under way and the primary is read-only"}
+		return Action{
+			Do: DoWritable, Region: s.State.Primary, Why: "no operation is under way and the primary is read-only",
+		}
 	}
 	var moves []Action
-	for _, next := range []func(Policy, DatabaseStatus) []Action{s.shrinking, s.losing, s.naming, s.following, s.growing} {
+	for _, next := range []func(Policy, DatabaseStatus) []Action{
+		s.shrinking, s.losing, s.naming, s.following, s.growing,
+	} {
 		moves = append(moves, next(p, primary)...)
 	}
 	for _, id := range s.State.Databases() {
-		if r := s.State.Regions[id]; r.Duty == Draining && now.Sub(r.Since) >= p.Drain && !slices.Contains(s.State.Sync, id) {
-			moves = append(moves, Action{Do: DoDrained, Region: id, Why: fmt.Sprintf("its clients had %v to leave", p.Drain)})
+		if r := s.State.Regions[id]; r.Duty == Draining && now.Sub(r.Since) >= p.Drain &&
+			!slices.Contains(s.State.Sync, id) {
+			moves = append(moves,
+				Action{Do: DoDrained, Region: id, Why: fmt.Sprintf("its clients had %v to leave", p.Drain)})
 		}
 	}
 	if len(moves) == 0 {
@@ -335,7 +362,9 @@ func (s Situation) stream(ids []ID) bool {
 func (s Situation) leaving(id ID, p Policy) bool {
 	r := s.State.Regions[id]
 	// One that came back from a failure gives its place to another that could become primary.
-	relieved := r.Held && slices.ContainsFunc(s.State.Names, func(other ID) bool { return other != id && !s.State.Regions[other].Held })
+	relieved := r.Held && slices.ContainsFunc(s.State.Names, func(other ID) bool {
+		return other != id && !s.State.Regions[other].Held
+	})
 	return r.Duty != Active || r.Rebuild || s.Sights[id].Rebuild || relieved || s.Sights[id].Away >= p.Away
 }
 
@@ -369,7 +398,10 @@ func (s Situation) losing(p Policy, _ DatabaseStatus) []Action {
 			return []Action{{Do: DoDegrade, Region: id, Why: why + ", and nobody else could confirm writes"}}
 		}
 		if held := s.relief(p); held != "" {
-			return []Action{{Do: DoDegrade, Region: id, Why: fmt.Sprintf("%s, and %s does, which came back from a failure and takes its place", why, held)}}
+			return []Action{
+				{Do: DoDegrade, Region: id,
+					Why: fmt.Sprintf("%s, and %s does, which came back from a failure and takes its place", why, held)},
+			}
 		}
 	}
 	return nil
@@ -378,14 +410,17 @@ func (s Situation) losing(p Policy, _ DatabaseStatus) []Action {
 // asked tells whether people have taken a region out that has not left the sync set yet: without it and the others nobody confirms writes, as they
 // were told.
 func (s Situation) asked() bool {
-	return slices.ContainsFunc(s.State.Sync, func(id ID) bool { return !slices.Contains(s.State.Names, id) && s.State.Regions[id].Duty != Active })
+	return slices.ContainsFunc(s.State.Sync, func(id ID) bool {
+		return !slices.Contains(s.State.Names, id) && s.State.Regions[id].Duty != Active
+	})
 }
 
 // relief is a region that could confirm writes if the sync set were empty, and came back from a failure; "" for none. It confirms them only where
 // nobody else does: the last member that is away gives way to it.
 func (s Situation) relief(p Policy) ID {
 	for _, id := range s.State.Databases() {
-		if s.State.Regions[id].Held && !slices.Contains(s.State.Sync, id) && s.able(id, p) && s.Sights[id].Steady >= p.Steady {
+		if s.State.Regions[id].Held && !slices.Contains(s.State.Sync, id) && s.able(id, p) &&
+			s.Sights[id].Steady >= p.Steady {
 			return id
 		}
 	}
@@ -395,7 +430,8 @@ func (s Situation) relief(p Policy) ID {
 // able tells whether a standby could confirm writes, if it goes on to stream.
 func (s Situation) able(id ID, p Policy) bool {
 	sight, r := s.Sights[id], s.State.Regions[id]
-	return id != s.State.Primary && r.Duty == Active && !r.Rebuild && !sight.Rebuild && sight.Answers() && sight.Steady > 0 && s.inLineage(id) == nil && s.lag(id) <= p.MaxLag
+	return id != s.State.Primary && r.Duty == Active && !r.Rebuild && !sight.Rebuild && sight.Answers() &&
+		sight.Steady > 0 && s.inLineage(id) == nil && s.lag(id) <= p.MaxLag
 }
 
 // degradeAfter is after how long the last member leaves; negative: never.
@@ -413,12 +449,16 @@ func (s Situation) degradeAfter(p Policy) time.Duration {
 func (s Situation) naming(p Policy, primary DatabaseStatus) []Action {
 	if !slices.Equal(primary.Sync, s.State.Names) {
 		able := func(id ID) bool { return s.able(id, p) }
-		if len(s.State.Names) == 0 && s.State.Durability.Mode == Degraded && slices.ContainsFunc(s.State.Databases(), able) {
+		if len(s.State.Names) == 0 && s.State.Durability.Mode == Degraded &&
+			slices.ContainsFunc(s.State.Databases(), able) {
 			return nil // in a moment there is somebody to wait for: until then no write goes without
 		}
-		return []Action{{Do: SetNames, Why: fmt.Sprintf("the primary waits for %v, agreed is %v", primary.Sync, s.State.Names)}}
+		return []Action{
+			{Do: SetNames, Why: fmt.Sprintf("the primary waits for %v, agreed is %v", primary.Sync, s.State.Names)},
+		}
 	}
-	if s.State.Durability.Mode != Degraded || len(s.State.Names) == 0 || !slices.Equal(s.State.Names, s.State.Sync) || !s.stream(s.State.Names) {
+	if s.State.Durability.Mode != Degraded || len(s.State.Names) == 0 || !slices.Equal(s.State.Names, s.State.Sync) ||
+		!s.stream(s.State.Names) {
 		return nil
 	}
 	return []Action{{Do: DoWhole, Why: "every write is confirmed by a standby again"}}
@@ -435,7 +475,8 @@ func (s Situation) following(_ Policy, primary DatabaseStatus) (moves []Action) 
 		_, streams := primary.Standbys[id]
 		attached := st.Role == RoleStandby && st.Upstream == s.State.Primary && (streams || st.Streaming)
 		switch {
-		case st.Role == RoleStarting, st.Role == RoleRejoin && (st.Order.Epoch == 0 || st.Order.Epoch >= s.State.PrimaryEpoch): // it is at it
+		case st.Role == RoleStarting,
+			st.Role == RoleRejoin && (st.Order.Epoch == 0 || st.Order.Epoch >= s.State.PrimaryEpoch): // it is at it
 		case r.Rebuild && attached && st.Epoch == s.State.PrimaryEpoch:
 			moves = append(moves, Action{Do: DoRebuilt, Region: id, Why: "it is a copy of the primary"})
 		case r.Rebuild && attached:
@@ -443,7 +484,8 @@ func (s Situation) following(_ Policy, primary DatabaseStatus) (moves []Action) 
 			moves = append(moves, Action{Do: DoFollow, Region: id, Why: "it streams, but its history was abandoned"})
 		case !attached && sight.Away >= time.Second:
 			moves = append(moves, Action{Do: DoFollow, Region: id,
-				Why: fmt.Sprintf("it is %s of %q and has not streamed from %s for %v", st.Role, st.Upstream, s.State.Primary, sight.Away.Round(time.Second))})
+				Why: fmt.Sprintf("it is %s of %q and has not streamed from %s for %v",
+					st.Role, st.Upstream, s.State.Primary, sight.Away.Round(time.Second))})
 		}
 	}
 	return moves
@@ -453,10 +495,14 @@ func (s Situation) following(_ Policy, primary DatabaseStatus) (moves []Action) 
 func (s Situation) growing(p Policy, _ DatabaseStatus) []Action {
 	for _, id := range s.State.Databases() {
 		steady := s.Sights[id].Steady
-		if slices.Contains(s.State.Sync, id) || steady < p.Steady || !s.able(id, p) || s.State.Regions[id].Held && len(s.State.Sync) > 0 {
+		if slices.Contains(s.State.Sync, id) || steady < p.Steady || !s.able(id, p) || s.State.Regions[id].Held &&
+			len(s.State.Sync) > 0 {
 			continue
 		}
-		return []Action{{Do: DoGrow, Region: id, Why: fmt.Sprintf("it has streamed from %s for %v", s.State.Primary, steady.Round(time.Second))}}
+		return []Action{
+			{Do: DoGrow, Region: id,
+				Why: fmt.Sprintf("it has streamed from %s for %v", s.State.Primary, steady.Round(time.Second))},
+		}
 	}
 	return nil
 }

@@ -14,14 +14,18 @@ import (
 func calm(t *testing.T) Situation {
 	t.Helper()
 	s := Situation{State: three(t), Term: 3, Led: time.Hour, Renewed: 300 * time.Millisecond, Sights: map[ID]Sight{
-		"a": {Known: true, Status: DatabaseStatus{Region: "a", Role: RolePrimary, System: "x", Epoch: 1, Timeline: 1, Position: 1000, Sync: []ID{"b", "c"}, Standbys: map[ID]LSN{"b": 1000, "c": 990}}},
+		"a": {Known: true, Status: DatabaseStatus{Region: "a", Role: RolePrimary, System: "x", Epoch: 1, Timeline: 1,
+			Position: 1000, Sync: []ID{"b", "c"}, Standbys: map[ID]LSN{"b": 1000, "c": 990}}},
 		"b": standby("b", 1000), "c": standby("c", 990),
 	}}
 	return s
 }
 
 func standby(id ID, at LSN) Sight {
-	return Sight{Known: true, Steady: time.Hour, Status: DatabaseStatus{Region: id, Role: RoleStandby, System: "x", Epoch: 1, Timeline: 1, Position: at, Upstream: "a", Streaming: true}}
+	return Sight{
+		Known: true, Steady: time.Hour, Status: DatabaseStatus{Region: id, Role: RoleStandby, System: "x", Epoch: 1,
+			Timeline: 1, Position: at, Upstream: "a", Streaming: true},
+	}
 }
 
 // see changes one sight.
@@ -64,7 +68,9 @@ func TestDecide(t *testing.T) {
 	}
 	alive := func(a *Sight) { a.Silent, a.Failing = 0, 0 }
 	gone := func(a *Sight) { a.Silent, a.Failing = time.Minute, time.Minute }
-	switchover := Command{At: t0, Intent: &Intent{Kind: Switchover, Epoch: 2, From: "a", To: "b", Members: []ID{"b", "c"}}}
+	switchover := Command{
+		At: t0, Intent: &Intent{Kind: Switchover, Epoch: 2, From: "a", To: "b", Members: []ID{"b", "c"}},
+	}
 	for _, test := range []struct {
 		name    string
 		given   func(*testing.T, *Situation)
@@ -88,20 +94,24 @@ func TestDecide(t *testing.T) {
 			s.see("a", func(a *Sight) { a.Failing = 2 * time.Second })
 			s.see("c", func(c *Sight) { c.Status.Upstream, c.Status.Streaming = "b", true })
 		}, Nothing, "", ""},
-		{"nobody listens at the primary and its lease has run out", func(_ *testing.T, s *Situation) { s.vanish(1600 * time.Millisecond) }, Begin, "", ""},
-		{"nobody listens at the primary and its lease has not run out", func(_ *testing.T, s *Situation) { s.vanish(1400 * time.Millisecond) }, DoLineUp, "c", ""},
-		{"nobody listens at the primary, whose lease has run out, and a standby streams", func(_ *testing.T, s *Situation) {
-			s.vanish(2 * time.Second)
-			s.see("b", func(b *Sight) { b.Status.Streaming = true })
-		}, DoLineUp, "c", ""},
+		{"nobody listens at the primary and its lease has run out",
+			func(_ *testing.T, s *Situation) { s.vanish(1600 * time.Millisecond) }, Begin, "", ""},
+		{"nobody listens at the primary and its lease has not run out",
+			func(_ *testing.T, s *Situation) { s.vanish(1400 * time.Millisecond) }, DoLineUp, "c", ""},
+		{"nobody listens at the primary, whose lease has run out, and a standby streams",
+			func(_ *testing.T, s *Situation) {
+				s.vanish(2 * time.Second)
+				s.see("b", func(b *Sight) { b.Status.Streaming = true })
+			}, DoLineUp, "c", ""},
 		{"a standby that lined up is ahead of the one that it follows", func(_ *testing.T, s *Situation) {
 			s.vanish(1400 * time.Millisecond)
 			s.see("c", func(c *Sight) { c.Status.Upstream, c.Status.Position = "b", c.Status.Position+1000 })
 		}, Nothing, "", ""},
-		{"nobody listens at the primary, whose lease has not run out, and a standby streams", func(_ *testing.T, s *Situation) {
-			s.vanish(1400 * time.Millisecond)
-			s.see("b", func(b *Sight) { b.Status.Streaming = true })
-		}, Nothing, "", ""},
+		{"nobody listens at the primary, whose lease has not run out, and a standby streams",
+			func(_ *testing.T, s *Situation) {
+				s.vanish(1400 * time.Millisecond)
+				s.see("b", func(b *Sight) { b.Status.Streaming = true })
+			}, Nothing, "", ""},
 		{"nobody listens at the primary for a moment", func(_ *testing.T, s *Situation) {
 			s.vanish(2 * time.Second)
 			s.see("a", func(a *Sight) { a.Gone = 200 * time.Millisecond })
@@ -111,22 +121,38 @@ func TestDecide(t *testing.T) {
 			s.Renewed = 400 * time.Millisecond
 			s.see("a", func(a *Sight) { a.Silent, a.Failing = 400*time.Millisecond, 400*time.Millisecond })
 		}, Nothing, "", ""},
-		{"a lapse while the database answers", func(_ *testing.T, s *Situation) { s.Renewed = 4 * time.Second }, Nothing, "", ""},
-		{"a long lapse while the database answers", func(_ *testing.T, s *Situation) { s.Renewed = 6 * time.Second }, Begin, "", ""},
-		{"the agent is dead, the lease is renewed and the standbys stream", func(_ *testing.T, s *Situation) { s.see("a", gone) }, Nothing, "", ""},
-		{"SQL fails everywhere while the lease is renewed", func(_ *testing.T, s *Situation) { s.dead(); s.Renewed = 0 }, Begin, "", ""},
+		{"a lapse while the database answers", func(_ *testing.T, s *Situation) { s.Renewed = 4 * time.Second },
+			Nothing, "", ""},
+		{"a long lapse while the database answers", func(_ *testing.T, s *Situation) { s.Renewed = 6 * time.Second },
+			Begin, "", ""},
+		{"the agent is dead, the lease is renewed and the standbys stream",
+			func(_ *testing.T, s *Situation) { s.see("a", gone) }, Nothing, "", ""},
+		{"SQL fails everywhere while the lease is renewed",
+			func(_ *testing.T, s *Situation) { s.dead(); s.Renewed = 0 }, Begin, "", ""},
 		{"SQL fails, one standby streams", func(_ *testing.T, s *Situation) {
 			s.dead()
 			s.Renewed = 0
 			s.see("b", func(b *Sight) { b.Status.Streaming = true })
 		}, Nothing, "", ""},
-		{"the controller is cut off from all", func(_ *testing.T, s *Situation) { s.see("a", gone); s.see("b", gone); s.see("c", gone) }, Nothing, "", ""},
+		{"the controller is cut off from all",
+			func(_ *testing.T, s *Situation) { s.see("a", gone); s.see("b", gone); s.see("c", gone) }, Nothing, "", ""},
 
 		// What bars an automatic failover.
-		{"a new leader", func(_ *testing.T, s *Situation) { s.dead(); s.Led = 2900 * time.Millisecond; s.Renewed = s.Led }, Nothing, "", RuleLeaderGrace},
-		{"a member is silent", func(_ *testing.T, s *Situation) { s.dead(); s.see("c", gone) }, Nothing, "", RuleMembersSilent},
-		{"a member has another history", func(_ *testing.T, s *Situation) { s.dead(); s.see("c", func(c *Sight) { c.Status.Epoch = 0 }) }, Nothing, "", RuleMembersSilent},
-		{"a member is on another timeline", func(_ *testing.T, s *Situation) { s.dead(); s.see("c", func(c *Sight) { c.Status.Timeline = 2 }) }, Nothing, "", RuleMembersSilent},
+		{"a new leader", func(_ *testing.T, s *Situation) {
+			s.dead()
+			s.Led = 2900 * time.Millisecond
+			s.Renewed = s.Led
+		}, Nothing, "", RuleLeaderGrace},
+		{"a member is silent", func(_ *testing.T, s *Situation) { s.dead(); s.see("c", gone) }, Nothing, "",
+			RuleMembersSilent},
+		{"a member has another history", func(_ *testing.T, s *Situation) {
+			s.dead()
+			s.see("c", func(c *Sight) { c.Status.Epoch = 0 })
+		}, Nothing, "", RuleMembersSilent},
+		{"a member is on another timeline", func(_ *testing.T, s *Situation) {
+			s.dead()
+			s.see("c", func(c *Sight) { c.Status.Timeline = 2 })
+		}, Nothing, "", RuleMembersSilent},
 		{"paused", func(t *testing.T, s *Situation) {
 			s.dead()
 			s.do(t, Command{By: "me", Automation: &Automation{Paused: true}})
@@ -140,7 +166,8 @@ func TestDecide(t *testing.T) {
 			s.dead()
 			s.State.LastAutomatic = &Automatic{At: t0.Add(-time.Minute), Acknowledged: &Note{}}
 		}, Begin, "", ""},
-		{"called off just now", func(_ *testing.T, s *Situation) { s.dead(); s.State.AbortedAt = t0.Add(-time.Second) }, Nothing, "", RuleRecentAbort},
+		{"called off just now", func(_ *testing.T, s *Situation) { s.dead(); s.State.AbortedAt = t0.Add(-time.Second) },
+			Nothing, "", RuleRecentAbort},
 		{"the one ahead is held", func(_ *testing.T, s *Situation) {
 			s.dead()
 			s.State = s.State.withRegion("b", func(r *RegionState) { r.Held = true })
@@ -157,16 +184,33 @@ func TestDecide(t *testing.T) {
 
 		// An operation under way.
 		{"it goes on", intent, Resume, "", ""},
-		{"stuck, the old primary is dead", func(t *testing.T, s *Situation) { intent(t, s); s.InHand = time.Minute; s.see("c", gone) }, Resume, "", ""},
-		{"stuck, the old primary answers", func(t *testing.T, s *Situation) { intent(t, s); s.InHand = time.Minute; s.see("a", alive) }, CallOff, "", ""},
-		{"not stuck yet", func(t *testing.T, s *Situation) { intent(t, s); s.InHand = time.Second; s.see("a", alive) }, Resume, "", ""},
-		{"decided: forward only", func(t *testing.T, s *Situation) { decided(t, s); s.InHand = time.Minute; s.see("a", alive) }, Resume, "", ""},
+		{"stuck, the old primary is dead", func(t *testing.T, s *Situation) {
+			intent(t, s)
+			s.InHand = time.Minute
+			s.see("c", gone)
+		}, Resume, "", ""},
+		{"stuck, the old primary answers", func(t *testing.T, s *Situation) {
+			intent(t, s)
+			s.InHand = time.Minute
+			s.see("a", alive)
+		}, CallOff, "", ""},
+		{"not stuck yet", func(t *testing.T, s *Situation) { intent(t, s); s.InHand = time.Second; s.see("a", alive) },
+			Resume, "", ""},
+		{"decided: forward only", func(t *testing.T, s *Situation) {
+			decided(t, s)
+			s.InHand = time.Minute
+			s.see("a", alive)
+		}, Resume, "", ""},
 		{"the target is silent for a moment", func(t *testing.T, s *Situation) {
 			decided(t, s)
 			s.InHand = time.Minute
 			s.see("b", func(b *Sight) { b.Silent = time.Second })
 		}, Resume, "", ""},
-		{"the target is gone, another holds less", func(t *testing.T, s *Situation) { decided(t, s); s.InHand = time.Minute; s.see("b", gone) }, Resume, "", RuleMembersSilent},
+		{"the target is gone, another holds less", func(t *testing.T, s *Situation) {
+			decided(t, s)
+			s.InHand = time.Minute
+			s.see("b", gone)
+		}, Resume, "", RuleMembersSilent},
 		{"the target is gone, another holds as much", func(t *testing.T, s *Situation) {
 			decided(t, s)
 			s.InHand = time.Minute
@@ -185,14 +229,19 @@ func TestDecide(t *testing.T) {
 			s.see("b", gone)
 			s.see("a", alive)
 		}, Reopened, "", ""},
-		{"the source died in a switchover", func(t *testing.T, s *Situation) { s.do(t, switchover); s.dead(); s.InHand = time.Minute }, Reopened, "", ""},
+		{"the source died in a switchover", func(t *testing.T, s *Situation) {
+			s.do(t, switchover)
+			s.dead()
+			s.InHand = time.Minute
+		}, Reopened, "", ""},
 		{"the source died in a degraded switchover", func(t *testing.T, s *Situation) {
 			s.move(t, Degrade, "")
 			s.do(t, switchover)
 			s.dead()
 			s.InHand = time.Minute
 		}, Resume, "", ""},
-		{"a step of a switchover takes too long", func(t *testing.T, s *Situation) { s.do(t, switchover); s.InHand = time.Minute }, CallOff, "", ""},
+		{"a step of a switchover takes too long",
+			func(t *testing.T, s *Situation) { s.do(t, switchover); s.InHand = time.Minute }, CallOff, "", ""},
 		{"called off, and the old primary died", func(t *testing.T, s *Situation) {
 			intent(t, s)
 			s.do(t, Command{At: t0, Abort: &Abort{2}})
@@ -217,8 +266,12 @@ func TestDecide(t *testing.T) {
 		{"a member away for a moment", func(_ *testing.T, s *Situation) {
 			s.see("c", func(c *Sight) { c.Steady, c.Away = 0, 9*time.Second; c.Silent = time.Second })
 		}, Nothing, "", ""},
-		{"a member away", func(_ *testing.T, s *Situation) { s.see("c", func(c *Sight) { c.Steady, c.Away = 0, 10*time.Second }) }, DoNarrow, "c", ""},
-		{"a member that drains", func(t *testing.T, s *Situation) { s.do(t, Command{At: t0, Region: &Change{Region: "c", To: Draining}}) }, DoNarrow, "c", ""},
+		{"a member away", func(_ *testing.T, s *Situation) {
+			s.see("c", func(c *Sight) { c.Steady, c.Away = 0, 10*time.Second })
+		}, DoNarrow, "c", ""},
+		{"a member that drains", func(t *testing.T, s *Situation) {
+			s.do(t, Command{At: t0, Region: &Change{Region: "c", To: Draining}})
+		}, DoNarrow, "c", ""},
 		{"narrowed, not in force", func(t *testing.T, s *Situation) {
 			s.move(t, Narrow, "c")
 			s.see("c", func(c *Sight) { c.Steady, c.Away = 0, 10*time.Second })
@@ -244,7 +297,8 @@ func TestDecide(t *testing.T) {
 			two(t, s)
 			s.see("b", func(b *Sight) { b.Steady, b.Away = 0, 15*time.Second })
 		}, DoDegrade, "b", ""},
-		{"the primary waits for others", func(_ *testing.T, s *Situation) { s.see("a", func(a *Sight) { a.Status.Sync = nil }) }, SetNames, "", ""},
+		{"the primary waits for others",
+			func(_ *testing.T, s *Situation) { s.see("a", func(a *Sight) { a.Status.Sync = nil }) }, SetNames, "", ""},
 		{"degraded, nobody streams", func(t *testing.T, s *Situation) {
 			s.move(t, Degrade, "")
 			s.see("a", func(a *Sight) { a.Status.Sync = nil })
@@ -279,7 +333,10 @@ func TestDecide(t *testing.T) {
 			s.see("a", func(a *Sight) { a.Status.Sync = []ID{"b"} })
 		}, Nothing, "", ""},
 		{"a standby that lost its way", func(_ *testing.T, s *Situation) {
-			s.see("c", func(c *Sight) { c.Steady, c.Away, c.Status.Streaming = 0, 2*time.Second, false; c.Status.Upstream = "" })
+			s.see("c", func(c *Sight) {
+				c.Steady, c.Away, c.Status.Streaming = 0, 2*time.Second, false
+				c.Status.Upstream = ""
+			})
 			s.see("a", func(a *Sight) { delete(a.Status.Standbys, "c") })
 		}, DoFollow, "c", ""},
 		{"a standby that is being copied", func(_ *testing.T, s *Situation) {
@@ -302,7 +359,9 @@ func TestDecide(t *testing.T) {
 			s.State.Sync, s.State.Names = []ID{"b"}, []ID{"b"}
 			s.see("a", func(a *Sight) { a.Status.Sync = []ID{"b"} })
 		}, DoRebuilt, "c", ""},
-		{"a fence left behind", func(_ *testing.T, s *Situation) { s.see("a", func(a *Sight) { a.Status.ReadOnly = true }) }, DoWritable, "a", ""},
+		{"a fence left behind", func(_ *testing.T, s *Situation) {
+			s.see("a", func(a *Sight) { a.Status.ReadOnly = true })
+		}, DoWritable, "a", ""},
 		{"a primary of an older epoch", func(_ *testing.T, s *Situation) {
 			s.see("a", func(a *Sight) { a.Status.ReadOnly, a.Status.Epoch = true, s.State.PrimaryEpoch-1 })
 		}, Nothing, "", RuleStaleEpoch},
@@ -333,7 +392,8 @@ func TestDecide(t *testing.T) {
 			if a.Do != test.do || test.region != "" && a.Region != test.region {
 				t.Errorf("%+v, want %q of %q", a, test.do, test.region)
 			}
-			if test.blocked == "" && len(a.Blocked) > 0 || test.blocked != "" && !slices.ContainsFunc(a.Blocked, func(e *RefusedError) bool { return e.Rule == test.blocked }) {
+			if test.blocked == "" && len(a.Blocked) > 0 || test.blocked != "" &&
+				!slices.ContainsFunc(a.Blocked, func(e *RefusedError) bool { return e.Rule == test.blocked }) {
 				t.Errorf("blocked by %v, want %q", a.Blocked, test.blocked)
 			}
 			if a.Do == Begin {
@@ -375,10 +435,19 @@ func TestDecideForEachRegion(t *testing.T) {
 		given func(*testing.T, *Situation)
 		want  string
 	}{
-		{"both have to follow", func(_ *testing.T, s *Situation) { away(s, "b", 2*time.Second); away(s, "c", 2*time.Second) }, "follow b, follow c"},
-		{"one does not follow, another streams", func(_ *testing.T, s *Situation) { only(s, "b"); away(s, "b", time.Minute) }, "follow b, grow c"},
-		{"one does not follow, another streams and is held", func(_ *testing.T, s *Situation) { only(s, "b"); away(s, "b", time.Minute); hold(s, "c") }, "degrade b, follow b"},
-		{"one does not follow for a moment, another is held", func(_ *testing.T, s *Situation) { only(s, "b"); away(s, "b", 9*time.Second); hold(s, "c") }, "follow b"},
+		{"both have to follow", func(_ *testing.T, s *Situation) {
+			away(s, "b", 2*time.Second)
+			away(s, "c", 2*time.Second)
+		}, "follow b, follow c"},
+		{"one does not follow, another streams",
+			func(_ *testing.T, s *Situation) { only(s, "b"); away(s, "b", time.Minute) }, "follow b, grow c"},
+		{"one does not follow, another streams and is held", func(_ *testing.T, s *Situation) {
+			only(s, "b")
+			away(s, "b", time.Minute)
+			hold(s, "c")
+		}, "degrade b, follow b"},
+		{"one does not follow for a moment, another is held",
+			func(_ *testing.T, s *Situation) { only(s, "b"); away(s, "b", 9*time.Second); hold(s, "c") }, "follow b"},
 		{"the one that is held takes its place before the primary waits for nobody", func(t *testing.T, s *Situation) {
 			only(s, "b")
 			away(s, "b", time.Minute)
@@ -397,12 +466,13 @@ func TestDecideForEachRegion(t *testing.T) {
 			away(s, "b", 2*time.Second)
 			s.State = s.State.withRegion("c", func(r *RegionState) { r.Duty, r.Since = Draining, t0.Add(-time.Minute) })
 		}, "follow b, drained c"},
-		{"the last one that confirms writes goes away while another is being taken out by people", func(t *testing.T, s *Situation) {
-			s.do(t, Command{At: t0, Region: &Change{Region: "c", To: Draining}})
-			s.move(t, Narrow, "c")
-			s.see("a", func(a *Sight) { a.Status.Sync = []ID{"b"} })
-			away(s, "b", time.Minute)
-		}, "degrade b, follow b"},
+		{"the last one that confirms writes goes away while another is being taken out by people",
+			func(t *testing.T, s *Situation) {
+				s.do(t, Command{At: t0, Region: &Change{Region: "c", To: Draining}})
+				s.move(t, Narrow, "c")
+				s.see("a", func(a *Sight) { a.Status.Sync = []ID{"b"} })
+				away(s, "b", time.Minute)
+			}, "degrade b, follow b"},
 	} {
 		s := calm(t)
 		test.given(t, &s)
@@ -427,20 +497,30 @@ func TestBlockers(t *testing.T) {
 		{"a switchover", func(*Situation) {}, Ask{Kind: Switchover, To: "b"}, nil},
 		{"to an unknown region", func(*Situation) {}, Ask{Kind: Switchover, To: "x"}, []Rule{RuleUnknownRegion}},
 		{"to the same region", func(*Situation) {}, Ask{Kind: Switchover, To: "a"}, []Rule{RuleSameRegion}},
-		{"to one that lags", func(s *Situation) { s.see("a", func(a *Sight) { a.Status.Position = 1 << 30 }) }, Ask{Kind: Switchover, To: "b"}, []Rule{RuleNotCaughtUp}},
-		{"to one whose replay is paused", func(s *Situation) { s.see("b", func(b *Sight) { b.Status.Paused = true }) }, Ask{Kind: Switchover, To: "b"}, []Rule{RuleNotCaughtUp}},
-		{"to one that lags, forced", func(s *Situation) { s.see("a", func(a *Sight) { a.Status.Position = 1 << 30 }) }, Ask{Kind: Switchover, To: "b", Force: []Rule{RuleNotCaughtUp}}, nil},
-		{"to a drained one", func(s *Situation) { s.State = s.State.withRegion("b", func(r *RegionState) { r.Duty = Drained }) }, Ask{Kind: Switchover, To: "b"}, []Rule{RuleDrained}},
+		{"to one that lags", func(s *Situation) { s.see("a", func(a *Sight) { a.Status.Position = 1 << 30 }) },
+			Ask{Kind: Switchover, To: "b"}, []Rule{RuleNotCaughtUp}},
+		{"to one whose replay is paused", func(s *Situation) { s.see("b", func(b *Sight) { b.Status.Paused = true }) },
+			Ask{Kind: Switchover, To: "b"}, []Rule{RuleNotCaughtUp}},
+		{"to one that lags, forced", func(s *Situation) { s.see("a", func(a *Sight) { a.Status.Position = 1 << 30 }) },
+			Ask{Kind: Switchover, To: "b", Force: []Rule{RuleNotCaughtUp}}, nil},
+		{"to a drained one",
+			func(s *Situation) { s.State = s.State.withRegion("b", func(r *RegionState) { r.Duty = Drained }) },
+			Ask{Kind: Switchover, To: "b"}, []Rule{RuleDrained}},
 		{"to one that is being made a standby again", func(s *Situation) {
 			s.see("b", func(b *Sight) { b.Failing, b.Status.Role = time.Second, RoleRejoin })
 		}, Ask{Kind: Switchover, To: "b"}, []Rule{RuleMembersSilent, RuleMembersSilent}},
 		{"from a dead one", (*Situation).dead, Ask{Kind: Switchover, To: "b"}, []Rule{RuleSourceSilent}},
 		{"failover from one that works", func(*Situation) {}, Ask{Kind: Failover, To: "b"}, []Rule{RuleNotSuspected}},
-		{"failover from one that works, forced", func(*Situation) {}, Ask{Kind: Failover, To: "b", Force: []Rule{RuleNotSuspected}}, nil},
+		{"failover from one that works, forced", func(*Situation) {},
+			Ask{Kind: Failover, To: "b", Force: []Rule{RuleNotSuspected}}, nil},
 		{"failover from a dead one", (*Situation).dead, Ask{Kind: Failover, To: "c"}, nil},
-		{"failover, a member silent", func(s *Situation) { s.dead(); s.see("c", func(c *Sight) { c.Silent = 1 }) }, Ask{Kind: Failover, To: "b"}, []Rule{RuleMembersSilent}},
-		{"failover, a member silent, loss allowed", func(s *Situation) { s.dead(); s.see("c", func(c *Sight) { c.Silent = 1 }) }, Ask{Kind: Failover, To: "b", AllowLoss: true}, nil},
-		{"one region", func(s *Situation) { s.State = Single("x", "local", s.State.Regions["a"].Point, 1, t0) }, Ask{Kind: Switchover, To: "b"}, []Rule{RuleSingleRegion}},
+		{"failover, a member silent", func(s *Situation) { s.dead(); s.see("c", func(c *Sight) { c.Silent = 1 }) },
+			Ask{Kind: Failover, To: "b"}, []Rule{RuleMembersSilent}},
+		{"failover, a member silent, loss allowed",
+			func(s *Situation) { s.dead(); s.see("c", func(c *Sight) { c.Silent = 1 }) },
+			Ask{Kind: Failover, To: "b", AllowLoss: true}, nil},
+		{"one region", func(s *Situation) { s.State = Single("x", "local", s.State.Regions["a"].Point, 1, t0) },
+			Ask{Kind: Switchover, To: "b"}, []Rule{RuleSingleRegion}},
 	} {
 		s := calm(t)
 		test.given(&s)
@@ -462,9 +542,15 @@ func TestChooseTarget(t *testing.T) {
 		return DatabaseStatus{Role: RoleStandby, Epoch: 1, Timeline: 1, Position: at, Upstream: up, Streaming: true}
 	}
 	base := must(t, three(t), failover(2))
-	reopened := must(t, base, Command{Target: &Target{Epoch: 2, Region: "b", Position: 200}}, Command{Reopen: &Reopen{Epoch: 2}})
+	reopened := must(t, base, Command{Target: &Target{Epoch: 2, Region: "b", Position: 200}},
+		Command{Reopen: &Reopen{Epoch: 2}})
 	named := func(allowLoss bool) State {
-		return must(t, three(t), Command{At: t0, Intent: &Intent{Kind: Failover, Epoch: 2, From: "a", To: "c", Members: []ID{"b", "c"}, AllowLoss: allowLoss}})
+		return must(t, three(t),
+			Command{
+				At: t0, Intent: &Intent{
+					Kind: Failover, Epoch: 2, From: "a", To: "c", Members: []ID{"b", "c"}, AllowLoss: allowLoss,
+				},
+			})
 	}
 	broken := must(t, base, Command{Reopen: &Reopen{Epoch: 2, AllowLoss: true, To: "c"}})
 	for _, test := range []struct {
@@ -476,22 +562,34 @@ func TestChooseTarget(t *testing.T) {
 	}{
 		{"the greater position", base, map[ID]DatabaseStatus{"b": detached(1), "c": detached(2)}, "c", ""},
 		{"level", base, map[ID]DatabaseStatus{"b": detached(2), "c": detached(2)}, "b", ""},
-		{"level, the first is held", base.withRegion("b", func(r *RegionState) { r.Held = true }), map[ID]DatabaseStatus{"b": detached(2), "c": detached(2)}, "c", ""},
-		{"level, the second is named", named(false), map[ID]DatabaseStatus{"b": detached(2), "c": detached(2)}, "c", ""},
+		{"level, the first is held", base.withRegion("b", func(r *RegionState) { r.Held = true }),
+			map[ID]DatabaseStatus{"b": detached(2), "c": detached(2)}, "c", ""},
+		{"level, the second is named", named(false), map[ID]DatabaseStatus{"b": detached(2), "c": detached(2)}, "c",
+			""},
 		{"less, and it is named", named(false), map[ID]DatabaseStatus{"b": detached(2), "c": detached(1)}, "b", ""},
-		{"less, and it is named with loss allowed", named(true), map[ID]DatabaseStatus{"b": detached(2), "c": detached(1)}, "c", ""},
-		{"less, and it is named for a failover that was stuck", broken, map[ID]DatabaseStatus{"b": detached(2), "c": detached(1)}, "c", ""},
+		{"less, and it is named with loss allowed", named(true),
+			map[ID]DatabaseStatus{"b": detached(2), "c": detached(1)}, "c", ""},
+		{"less, and it is named for a failover that was stuck", broken,
+			map[ID]DatabaseStatus{"b": detached(2), "c": detached(1)}, "c", ""},
 		{"one has not answered", base, map[ID]DatabaseStatus{"b": detached(1)}, "", RuleMembersSilent},
-		{"one still streams", base, map[ID]DatabaseStatus{"b": detached(1), "c": {Role: RoleStandby, Epoch: 1, Position: 9, Streaming: true}}, "", RuleMembersSilent},
+		{"one still streams", base, map[ID]DatabaseStatus{
+			"b": detached(1), "c": {Role: RoleStandby, Epoch: 1, Position: 9, Streaming: true},
+		}, "", RuleMembersSilent},
 		{"one lined up behind the other", base, map[ID]DatabaseStatus{"b": behind("c", 1), "c": detached(2)}, "c", ""},
-		{"one lined up behind the other, level", base, map[ID]DatabaseStatus{"b": behind("c", 2), "c": detached(2)}, "c", ""},
-		{"one lined up behind the other, which has less", base, map[ID]DatabaseStatus{"b": behind("c", 3), "c": detached(2)}, "", RuleMembersSilent},
-		{"one lined up behind the other, which still streams", base, map[ID]DatabaseStatus{"b": behind("c", 1), "c": behind("a", 2)}, "", RuleMembersSilent},
-		{"one lined up behind the other, which has not answered", base, map[ID]DatabaseStatus{"b": behind("c", 1)}, "", RuleMembersSilent},
-		{"positions of two lineages", base, map[ID]DatabaseStatus{"b": detached(1), "c": {Role: RoleStandby, Epoch: 0, Position: 9}}, "", RuleLineage},
+		{"one lined up behind the other, level", base, map[ID]DatabaseStatus{"b": behind("c", 2), "c": detached(2)},
+			"c", ""},
+		{"one lined up behind the other, which has less", base,
+			map[ID]DatabaseStatus{"b": behind("c", 3), "c": detached(2)}, "", RuleMembersSilent},
+		{"one lined up behind the other, which still streams", base,
+			map[ID]DatabaseStatus{"b": behind("c", 1), "c": behind("a", 2)}, "", RuleMembersSilent},
+		{"one lined up behind the other, which has not answered", base, map[ID]DatabaseStatus{"b": behind("c", 1)}, "",
+			RuleMembersSilent},
+		{"positions of two lineages", base,
+			map[ID]DatabaseStatus{"b": detached(1), "c": {Role: RoleStandby, Epoch: 0, Position: 9}}, "", RuleLineage},
 		{"after one was given up, less", reopened, map[ID]DatabaseStatus{"c": detached(199)}, "", RuleDataLoss},
 		{"after one was given up, as much", reopened, map[ID]DatabaseStatus{"c": detached(200)}, "c", ""},
-		{"after one was given up, its follower", reopened, map[ID]DatabaseStatus{"c": {Role: RoleStandby, Epoch: 2, Position: 3}}, "c", ""},
+		{"after one was given up, its follower", reopened,
+			map[ID]DatabaseStatus{"c": {Role: RoleStandby, Epoch: 2, Position: 3}}, "c", ""},
 		{"the one given up", reopened, map[ID]DatabaseStatus{"b": detached(900)}, "", RuleMembersSilent},
 	} {
 		got, why := ChooseTarget(test.s, test.positions)
@@ -521,25 +619,29 @@ func TestWatch(t *testing.T) {
 	}
 	see(time.Second, nil)
 	sit := see(4*time.Second, nil)
-	if sit.Led != 4*time.Second || sit.Sights["b"].Steady != 3*time.Second || !sit.Sights["a"].Answers() || sit.Renewed != 100*time.Millisecond {
+	if sit.Led != 4*time.Second || sit.Sights["b"].Steady != 3*time.Second || !sit.Sights["a"].Answers() ||
+		sit.Renewed != 100*time.Millisecond {
 		t.Errorf("%+v", sit)
 	}
 	see(5*time.Second, errors.New("no"))
-	if sit = see(7*time.Second, errors.New("no")); sit.Sights["a"].Silent != 2*time.Second || sit.Sights["a"].Failing != 2*time.Second || sit.Sights["b"].Steady == 0 {
+	if sit = see(7*time.Second, errors.New("no")); sit.Sights["a"].Silent != 2*time.Second ||
+		sit.Sights["a"].Failing != 2*time.Second || sit.Sights["b"].Steady == 0 {
 		t.Errorf("%+v", sit)
 	}
 	if sit.Sights["a"].Gone != 0 {
 		t.Errorf("gone although it said something: %+v", sit.Sights["a"])
 	}
 	see(7*time.Second, fmt.Errorf("a: %w", ErrGone))
-	if sit = see(8*time.Second, fmt.Errorf("a: %w", ErrGone)); sit.Sights["a"].Gone != time.Second || sit.Sights["a"].Silent != 3*time.Second {
+	if sit = see(8*time.Second, fmt.Errorf("a: %w", ErrGone)); sit.Sights["a"].Gone != time.Second ||
+		sit.Sights["a"].Silent != 3*time.Second {
 		t.Errorf("%+v", sit)
 	}
 	if sit = see(8*time.Second, errors.New("too late")); sit.Sights["a"].Gone != 0 {
 		t.Errorf("gone although it only did not answer in time: %+v", sit.Sights["a"])
 	}
 	w.Leads(2, true, 8*time.Second)
-	if sit = w.Situation(s, time.Hour, 9*time.Second); sit.Led != time.Second || sit.Renewed != time.Second || sit.Sights["a"].Known {
+	if sit = w.Situation(s, time.Hour, 9*time.Second); sit.Led != time.Second || sit.Renewed != time.Second ||
+		sit.Sights["a"].Known {
 		t.Errorf("%+v", sit)
 	}
 }

@@ -151,7 +151,8 @@ func (s Situation) VerbBlockers(v Verb, p Policy, room Room) []*RefusedError {
 	var all []*RefusedError
 	for _, rule := range v.Force {
 		if !rule.Forceable() {
-			all = append(all, refuse(RuleInvalid, "the rule %q cannot be overridden; those that can: %s", rule, list(Forceables())))
+			all = append(all, refuse(RuleInvalid, "the rule %q cannot be overridden; those that can: %s",
+				rule, list(Forceables())))
 		}
 	}
 	switch v.Verb {
@@ -164,7 +165,10 @@ func (s Situation) VerbBlockers(v Verb, p Policy, room Room) []*RefusedError {
 			// Somebody may have to break a failover loose that waits for what will never come.
 			all = slices.DeleteFunc(all, func(e *RefusedError) bool { return e.Rule == RuleOperation })
 			if len(all) == 0 && !slices.Contains(op.Members, v.To) {
-				all = append(all, refuse(RuleOperation, "a %s from %s is under way, and %s is not one of those that it can end with: %v", op.Kind, op.From, v.To, op.Members))
+				all = append(all,
+					refuse(RuleOperation,
+						"a %s from %s is under way, and %s is not one of those that it can end with: %v",
+						op.Kind, op.From, v.To, op.Members))
 			}
 		}
 	case VerbDrain:
@@ -186,7 +190,8 @@ func (s Situation) VerbBlockers(v Verb, p Policy, room Room) []*RefusedError {
 		all = append(all, refuse(RuleInvalid, "there is no verb %q", v.Verb))
 	}
 	if (len(v.Force) > 0 || v.AllowDataLoss) && !v.DryRun && len(all) == 0 && v.Confirm != string(v.Names()) {
-		all = append(all, refuse(RuleConfirm, "what is forced needs the region's name %q typed out as confirm", v.Names()))
+		all = append(all,
+			refuse(RuleConfirm, "what is forced needs the region's name %q typed out as confirm", v.Names()))
 	}
 	return all
 }
@@ -219,7 +224,8 @@ func (s Situation) drainBlockers(v Verb, room Room) []*RefusedError {
 		all = append(all, why)
 	}
 	if room.Known && room.Bears > room.Room && !slices.Contains(v.Force, RuleCapacity) {
-		all = append(all, refuse(RuleCapacity, "%s bears %.0f requests a second, the others have room for %.0f", v.Region, room.Bears, room.Room))
+		all = append(all, refuse(RuleCapacity, "%s bears %.0f requests a second, the others have room for %.0f",
+			v.Region, room.Bears, room.Room))
 	}
 	return all
 }
@@ -237,15 +243,21 @@ func (s Situation) rebuildBlocker(id ID) *RefusedError {
 	case len(s.State.Databases()) == 1:
 		return refuse(RuleSingleRegion, "%s is the only region: there is nothing to copy; a backup can be restored", id)
 	case id == s.State.Primary:
-		return refuse(RuleIsPrimary, "%s is primary, which the others are copies of; switch over to another region first", id)
+		return refuse(RuleIsPrimary,
+			"%s is primary, which the others are copies of; switch over to another region first", id)
 	case op != nil:
 		return refuse(RuleOperation, "a %s from %s is under way", op.Kind, op.From)
 	case !primary.Answers() || primary.Status.Role != RolePrimary:
-		return refuse(RuleSourceSilent, "the database of %s does not answer%s: there is nobody to copy, and %s may have what is needed", s.State.Primary, because(primary.Err), id)
+		return refuse(RuleSourceSilent,
+			"the database of %s does not answer%s: there is nobody to copy, and %s may have what is needed",
+			s.State.Primary, because(primary.Err), id)
 	case !sight.Known || sight.Silent > 0:
-		return refuse(RuleMembersSilent, "the database agent of %s does not answer%s; start it: systemctl start shortline-db", id, because(sight.Err))
+		return refuse(RuleMembersSilent,
+			"the database agent of %s does not answer%s; start it: systemctl start shortline-db",
+			id, because(sight.Err))
 	case slices.Contains(s.State.Sync, id) && !slices.ContainsFunc(s.State.Sync, others):
-		return refuse(RuleDegraded, "no other standby has all acknowledged writes: bring one back, or have writes confirmed by none meanwhile: "+
+		return refuse(RuleDegraded, "no other standby has all acknowledged writes: bring one back, "+
+			"or have writes confirmed by none meanwhile: "+
 			"shortline region drain %s, then rebuild and undrain it", id)
 	}
 	return nil
@@ -276,25 +288,36 @@ func (s Situation) Plan(v Verb, p Policy, room Room) Plan {
 	switch v.Verb {
 	case VerbSwitchover:
 		plan.PauseS, plan.BehindBytes = s.usualPause(Switchover, false, 0.5), s.lag(v.To)
-		plan.Steps = []string{"the nodes of " + string(s.State.Primary) + " surrender the lease", string(s.State.Primary) + " becomes read-only", string(v.To) + " catches up",
+		plan.Steps = []string{"the nodes of " + string(s.State.Primary) + " surrender the lease",
+			string(s.State.Primary) + " becomes read-only", string(v.To) + " catches up",
 			"all standbys are detached", string(v.To) + " is committed and promoted", "the others follow it"}
 		after(len(without(s.State.Sync, v.To)), "until "+string(s.State.Primary)+" follows")
 	case VerbFailover:
-		plan.PauseS, plan.BehindBytes = s.usualPause(Failover, false, (p.LeaseWait()+time.Second).Seconds()), s.lag(v.To)
-		plan.Steps = []string{"the lease of " + string(s.State.Primary) + " is waited out", "all standbys are detached, " + string(v.To) + " once it has what the others have", string(v.To) + " is committed and promoted", "the others follow it"}
+		plan.PauseS, plan.BehindBytes = s.usualPause(Failover, false, (p.LeaseWait()+time.Second).Seconds()),
+			s.lag(v.To)
+		plan.Steps = []string{
+			"the lease of " + string(s.State.Primary) + " is waited out",
+			"all standbys are detached, " + string(v.To) + " once it has what the others have",
+			string(v.To) + " is committed and promoted", "the others follow it",
+		}
 		if s.State.Durability.Mode != Quorum || v.AllowDataLoss {
 			plan.BytesAtRisk = plan.BehindBytes
 			plan.WritesAtRisk = (plan.BytesAtRisk + bytesAWrite - 1) / bytesAWrite
 		}
 		after(len(without(s.State.Sync, v.To)), "until another region follows")
 	case VerbDrain:
-		plan.Steps = []string{"its clients are sent elsewhere for " + p.Drain.String(), "it leaves the sync set", "it is drained"}
+		plan.Steps = []string{"its clients are sent elsewhere for " + p.Drain.String(), "it leaves the sync set",
+			"it is drained"}
 		after(len(without(s.State.Sync, v.Region)), string(v.Region)+" was the last that confirmed writes")
 	case VerbUndrain:
-		plan.Steps = []string{string(v.Region) + " serves clients, confirms writes once it has everything, and may become primary"}
+		plan.Steps = []string{
+			string(v.Region) + " serves clients, confirms writes once it has everything, and may become primary",
+		}
 	case VerbRebuild:
-		plan.Steps = []string{"it confirms no writes until it is a standby again", "writes that only its database has are saved in the lost folder of its agent",
-			"its database is copied from " + string(s.State.Primary) + "; the old one is removed after that, or before it where the disk has no room for both"}
+		plan.Steps = []string{"it confirms no writes until it is a standby again",
+			"writes that only its database has are saved in the lost folder of its agent",
+			"its database is copied from " + string(s.State.Primary) +
+				"; the old one is removed after that, or before it where the disk has no room for both"}
 	case VerbPause:
 		plan.Steps = []string{"no failover happens by itself until: shortline region resume"}
 	case VerbResume:
@@ -314,7 +337,8 @@ func (s State) acknowledges() string {
 	if last == nil {
 		return "there is no failover to acknowledge: none has happened by itself"
 	}
-	what := fmt.Sprintf("the failover from %s to %s in epoch %d, on %s,", last.From, last.To, last.Epoch, last.At.UTC().Format("2006-01-02 15:04:05 UTC"))
+	what := fmt.Sprintf("the failover from %s to %s in epoch %d, on %s,",
+		last.From, last.To, last.Epoch, last.At.UTC().Format("2006-01-02 15:04:05 UTC"))
 	if last.Acknowledged != nil {
 		return fmt.Sprintf("%s was acknowledged already, by %s", what, last.Acknowledged.By)
 	}
@@ -340,13 +364,16 @@ func (s Situation) usualPause(kind OperationKind, automatic bool, otherwise floa
 // Cluster is the deployment as this situation shows it.
 func (s Situation) Cluster(p Policy, leader string, now time.Time) Cluster {
 	st := s.State
-	c := Cluster{Cluster: st.Cluster, ClusterID: st.ClusterID, Epoch: st.Epoch, Primary: st.Primary, PrimaryEpoch: st.PrimaryEpoch, Leader: leader, Complete: s.Led > 0,
-		Durability: st.Durability, Sync: notNil(st.Sync), Paused: st.Paused, Operation: st.Operation, LastAutomatic: st.LastAutomatic, Blocked: []*RefusedError{}, Regions: []ClusterRegion{}, At: now}
+	c := Cluster{Cluster: st.Cluster, ClusterID: st.ClusterID, Epoch: st.Epoch, Primary: st.Primary,
+		PrimaryEpoch: st.PrimaryEpoch, Leader: leader, Complete: s.Led > 0,
+		Durability: st.Durability, Sync: notNil(st.Sync), Paused: st.Paused, Operation: st.Operation,
+		LastAutomatic: st.LastAutomatic, Blocked: []*RefusedError{}, Regions: []ClusterRegion{}, At: now}
 	if s.Led > 0 {
 		risk, age := s.Risk(p), s.Renewed.Seconds()
 		c.Risk, c.LeaseS, c.Stopped = &risk, &age, s.Stopped(p)
 	} else if leader == "" {
-		c.Stopped = &Stopped{Why: "nobody who leads the control plane is known here", Next: "start the voters that are down; if most are lost for good: shortline control restore --help"}
+		c.Stopped = &Stopped{Why: "nobody who leads the control plane is known here",
+			Next: "start the voters that are down; if most are lost for good: shortline control restore --help"}
 	}
 	var ids []ID
 	for id := range st.Regions {
@@ -355,7 +382,8 @@ func (s Situation) Cluster(p Policy, leader string, now time.Time) Cluster {
 	slices.Sort(ids)
 	for _, id := range ids {
 		r, sight := st.Regions[id], s.Sights[id]
-		out := ClusterRegion{Name: id, Role: "standby", State: r.Duty, Held: r.Held, Rebuild: r.Rebuild, Why: r.Why, Sync: slices.Contains(st.Sync, id), Silent: sight.Silent.Seconds(), Err: sight.Err}
+		out := ClusterRegion{Name: id, Role: "standby", State: r.Duty, Held: r.Held, Rebuild: r.Rebuild, Why: r.Why,
+			Sync: slices.Contains(st.Sync, id), Silent: sight.Silent.Seconds(), Err: sight.Err}
 		switch {
 		case r.Witness:
 			out.Role = "witness"
@@ -397,9 +425,12 @@ func notNil(ids []ID) []ID {
 
 // checked are the rules that an explanation goes through, for a switchover, a failover and a drain.
 var checked = map[VerbName][]Rule{
-	VerbSwitchover: {RuleUnknownRegion, RuleWitness, RuleSingleRegion, RuleSameRegion, RuleOperation, RuleDrained, RuleHeld, RuleLineage, RuleMembersSilent, RuleSourceSilent, RuleNotCaughtUp},
-	VerbFailover:   {RuleUnknownRegion, RuleWitness, RuleSingleRegion, RuleSameRegion, RuleOperation, RuleDrained, RuleHeld, RuleLineage, RuleMembersSilent, RuleDegraded, RuleNotSuspected},
-	VerbDrain:      {RuleUnknownRegion, RuleWitness, RuleSingleRegion, RuleOperation, RuleLastRegion, RuleIsPrimary, RuleCapacity},
+	VerbSwitchover: {RuleUnknownRegion, RuleWitness, RuleSingleRegion, RuleSameRegion, RuleOperation, RuleDrained,
+		RuleHeld, RuleLineage, RuleMembersSilent, RuleSourceSilent, RuleNotCaughtUp},
+	VerbFailover: {RuleUnknownRegion, RuleWitness, RuleSingleRegion, RuleSameRegion, RuleOperation, RuleDrained,
+		RuleHeld, RuleLineage, RuleMembersSilent, RuleDegraded, RuleNotSuspected},
+	VerbDrain: {RuleUnknownRegion, RuleWitness, RuleSingleRegion, RuleOperation, RuleLastRegion,
+		RuleIsPrimary, RuleCapacity},
 }
 
 // Explain goes through every rule for a region.
@@ -423,7 +454,8 @@ func (s Situation) Explain(id ID, p Policy, room Room) Explanation {
 		}
 		return out
 	}
-	e := Explanation{Region: id, Switchover: checks(VerbSwitchover), Failover: checks(VerbFailover), Drain: checks(VerbDrain), Stopped: s.Stopped(p), Next: s.next(id)}
+	e := Explanation{Region: id, Switchover: checks(VerbSwitchover), Failover: checks(VerbFailover),
+		Drain: checks(VerbDrain), Stopped: s.Stopped(p), Next: s.next(id)}
 	e.Can = !slices.ContainsFunc(e.Switchover, func(c Check) bool { return !c.OK })
 	failover := func(lossy bool) bool {
 		return len(s.VerbBlockers(Verb{Verb: VerbFailover, To: id, DryRun: true, AllowDataLoss: lossy}, p, room)) == 0
@@ -434,10 +466,12 @@ func (s Situation) Explain(id ID, p Policy, room Room) Explanation {
 	case e.Can:
 		e.Summary = fmt.Sprintf("%s can become primary now: shortline region switchover --to %s", id, id)
 	case failover(false):
-		e.Summary = fmt.Sprintf("%s can become primary now, without %s: shortline region failover --to %s", id, s.State.Primary, id)
+		e.Summary = fmt.Sprintf("%s can become primary now, without %s: shortline region failover --to %s",
+			id, s.State.Primary, id)
 	case failover(true):
 		why := obstacle(e.Failover)
-		e.Summary = fmt.Sprintf("%s can become primary now only where writes may be lost: %s (rule %s); shortline region failover --to %s --allow-data-loss", id, why.Detail, why.Rule, id)
+		e.Summary = fmt.Sprintf("%s can become primary now only where writes may be lost: %s (rule %s); "+
+			"shortline region failover --to %s --allow-data-loss", id, why.Detail, why.Rule, id)
 	default:
 		why := obstacle(e.Switchover)
 		e.Summary = fmt.Sprintf("%s cannot become primary now: %s (rule %s)", id, why.Detail, why.Rule)

@@ -17,12 +17,16 @@ func TestRoomWithout(t *testing.T) {
 		nodes []Node
 		want  Room
 	}{
-		{"it fits", []Node{node("a", 30, 100), node("b", 50, 100), node("c", 10, 100)}, Room{Bears: 30, Room: 100, Used: 0.45, Known: true}},
-		{"it does not", []Node{node("a", 90, 100), node("b", 70, 100)}, Room{Bears: 90, Room: 10, Used: 1.6, Known: true}},
-		{"it is down: its clients are elsewhere already", []Node{node("a", 30, 100, down), node("b", 60, 100)}, Room{Room: 20, Used: 0.6, Known: true}},
+		{"it fits", []Node{node("a", 30, 100), node("b", 50, 100), node("c", 10, 100)},
+			Room{Bears: 30, Room: 100, Used: 0.45, Known: true}},
+		{"it does not", []Node{node("a", 90, 100), node("b", 70, 100)},
+			Room{Bears: 90, Room: 10, Used: 1.6, Known: true}},
+		{"it is down: its clients are elsewhere already", []Node{node("a", 30, 100, down), node("b", 60, 100)},
+			Room{Room: 20, Used: 0.6, Known: true}},
 		{"the others are down", []Node{node("a", 30, 100), node("b", 60, 100, down)}, Room{Bears: 30, Known: true}},
 		{"its capacity is not set", []Node{node("a", 30, 0), node("b", 60, 100)}, Room{Room: 20, Used: 0.6}},
-		{"another's is not", []Node{node("a", 30, 100), node("b", 60, 0), node("c", 10, 100)}, Room{Bears: 30, Room: 70, Used: 0.4}},
+		{"another's is not", []Node{node("a", 30, 100), node("b", 60, 0), node("c", 10, 100)},
+			Room{Bears: 30, Room: 70, Used: 0.4}},
 		{"there is no such region", []Node{node("b", 60, 100)}, Room{}},
 	} {
 		got := NewView("x", "b", test.nodes, nil, time.Time{}).RoomWithout("a")
@@ -67,12 +71,14 @@ func TestCapacity(t *testing.T) {
 		}
 	}
 	s := calm(t)
-	if broken := s.Overrides(Verb{Verb: VerbDrain, Region: "b", Force: []Rule{RuleCapacity, RuleHeld}}, Policy{}, full); !slices.Equal(broken, []Rule{RuleCapacity}) {
+	if broken := s.Overrides(Verb{Verb: VerbDrain, Region: "b", Force: []Rule{RuleCapacity, RuleHeld}}, Policy{},
+		full); !slices.Equal(broken, []Rule{RuleCapacity}) {
 		t.Errorf("a forced drain overrides %v", broken)
 	}
 	for room, want := range map[Room]bool{fits: true, full: false} {
 		checks := s.Explain("b", Policy{}, room).Drain
-		if i := slices.IndexFunc(checks, func(c Check) bool { return c.Rule == RuleCapacity }); i < 0 || checks[i].OK != want || !checks[i].Forceable {
+		if i := slices.IndexFunc(checks, func(c Check) bool { return c.Rule == RuleCapacity }); i < 0 ||
+			checks[i].OK != want || !checks[i].Forceable {
 			t.Errorf("with %+v the explanation says %+v", room, checks)
 		}
 	}

@@ -51,5 +51,6 @@ var knownPoints = []struct {
 	{geo.Point{Lat: 35.6762, Lng: 139.6503}, []ID{"ap-northeast", "ap-northeast-1", "asia-northeast1", "japaneast"}},
 	{geo.Point{Lat: 34.6937, Lng: 135.5023}, []ID{"ap-northeast-3", "asia-northeast2", "japanwest"}},
 	{geo.Point{Lat: 37.5665, Lng: 126.978}, []ID{"ap-northeast-2", "asia-northeast3", "koreacentral"}},
-	{geo.Point{Lat: -33.8688, Lng: 151.2093}, []ID{"au-east", "ap-southeast-2", "australia-southeast1", "australiaeast"}},
+	{geo.Point{Lat: -33.8688, Lng: 151.2093},
+		[]ID{"au-east", "ap-southeast-2", "australia-southeast1", "australiaeast"}},
 }

@@ -20,7 +20,9 @@ type ID string
 func ParseID(s string) (ID, error) {
 	bad := strings.IndexFunc(s, func(r rune) bool { return (r < 'a' || r > 'z') && (r < '0' || r > '9') && r != '-' })
 	if s == "" || len(s) > 32 || bad >= 0 || s[0] == '-' || s[len(s)-1] == '-' {
-		return "", fmt.Errorf("region %q must be 1 to 32 lower-case letters, digits or '-', and neither begin nor end with '-'", s)
+		return "",
+			fmt.Errorf(
+				"region %q must be 1 to 32 lower-case letters, digits or '-', and neither begin nor end with '-'", s)
 	}
 	return ID(s), nil
 }

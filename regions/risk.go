@@ -50,7 +50,8 @@ func (s Situation) Risk(p Policy) Risk {
 		on   bool
 		why  string
 	}{{RulePaused, s.State.Paused != nil, "the automation is paused"},
-		{RuleRecentFailover, s.State.LastAutomatic != nil && s.State.LastAutomatic.Acknowledged == nil, "the last automatic failover is not acknowledged"}} {
+		{RuleRecentFailover, s.State.LastAutomatic != nil && s.State.LastAutomatic.Acknowledged == nil,
+			"the last automatic failover is not acknowledged"}} {
 		if rule.on {
 			r.Barred, r.Why = rule.rule, rule.why
 			return r

@@ -18,8 +18,13 @@ func TestExpectedPauses(t *testing.T) {
 		{"one that was asked for", asked, 3.5, 9, 0.5},
 		{"a switchover", []Entry{entry(Switchover, false, 200)}, 3.5, 2.53, 0.2},
 		{"one was slow", []Entry{own[0], entry(Failover, true, 60_000), entry(Failover, true, 600)}, 3.1, 2.53, 0.5},
-		{"writes had waited before", []Entry{{Event: string(Failover), Automatic: true, PauseMS: 2400, Steps: []Mark{{Step: StepIntent, TookMS: 2000}, {Step: StepLease, TookMS: 400}}}}, 2.9, 2.53, 0.5},
-		{"old ones do not count", []Entry{entry(Failover, true, 9000), entry(Failover, true, 9000), entry(Failover, true, 9000), own[0], own[0], own[0], own[0], own[0]}, 2.9, 2.53, 0.5},
+		{"writes had waited before",
+			[]Entry{
+				{Event: string(Failover), Automatic: true, PauseMS: 2400,
+					Steps: []Mark{{Step: StepIntent, TookMS: 2000}, {Step: StepLease, TookMS: 400}}},
+			}, 2.9, 2.53, 0.5},
+		{"old ones do not count", []Entry{entry(Failover, true, 9000), entry(Failover, true, 9000),
+			entry(Failover, true, 9000), own[0], own[0], own[0], own[0], own[0]}, 2.9, 2.53, 0.5},
 	} {
 		s := calm(t)
 		s.State.History = c.history

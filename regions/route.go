@@ -165,7 +165,8 @@ func (c *Choice) Why() string {
 	case Behind:
 		return fmt.Sprintf("its memory is %v behind", p.Lag.Round(time.Second))
 	case Spilled:
-		return fmt.Sprintf("it is at %.0f %% of its capacity, and %.0f %% of its clients, this one too, go to the next", p.Load*100, p.Spill*100)
+		return fmt.Sprintf("it is at %.0f %% of its capacity, and %.0f %% of its clients, this one too, go to the next",
+			p.Load*100, p.Spill*100)
 	}
 	return "it is fit"
 }
@@ -177,7 +178,8 @@ func (r *Route) Explain() string {
 	}
 	first := &r.Choices[0]
 	if r.Desperate {
-		return fmt.Sprintf("no region is fit, so all count as if they were: %s is the nearest, at %.0f km", first.Place.ID, float64(first.Distance)/1000)
+		return fmt.Sprintf("no region is fit, so all count as if they were: %s is the nearest, at %.0f km",
+			first.Place.ID, float64(first.Distance)/1000)
 	}
 	nearer := ""
 	for i := range r.Choices[1:] {
@@ -185,5 +187,6 @@ func (r *Route) Explain() string {
 			nearer += fmt.Sprintf("; %s, at %.0f km, is nearer, but %s", c.Place.ID, float64(c.Distance)/1000, c.Why())
 		}
 	}
-	return fmt.Sprintf("%s is the nearest region that is fit, at %.0f km%s", first.Place.ID, float64(first.Distance)/1000, nearer)
+	return fmt.Sprintf("%s is the nearest region that is fit, at %.0f km%s",
+		first.Place.ID, float64(first.Distance)/1000, nearer)
 }

@@ -15,7 +15,10 @@ import (
 
 // ready is a node that clients may be sent to.
 func ready(region ID, p geo.Point, change ...func(*Node)) Node {
-	n := Node{NodeStatus: NodeStatus{Name: string(region) + "/1", Region: region, Point: p, Health: Healthy, API: "http://" + string(region)}, Alive: true}
+	n := Node{
+		NodeStatus: NodeStatus{Name: string(region) + "/1", Region: region, Point: p, Health: Healthy,
+			API: "http://" + string(region)}, Alive: true,
+	}
 	for _, c := range change {
 		c(&n)
 	}
@@ -48,22 +51,45 @@ func TestRoute(t *testing.T) {
 		want   string
 		why    string // in the explanation
 	}{
-		{name: "nearest first", want: "eu-west us-east ap-northeast", why: "eu-west is the nearest region that is fit, at 466 km"},
-		{name: "nearest is dead", change: map[ID]func(*Node){"eu-west": dead}, want: "us-east ap-northeast eu-west", why: "eu-west, at 466 km, is nearer, but none of its 1 nodes is ready"},
-		{name: "nearest is starting", change: map[ID]func(*Node){"eu-west": func(n *Node) { n.Health = Starting }}, want: "us-east ap-northeast eu-west"},
-		{name: "nearest flaps", change: map[ID]func(*Node){"eu-west": func(n *Node) { n.Flapping = true }}, want: "us-east ap-northeast eu-west"},
-		{name: "nearest is silent", change: map[ID]func(*Node){"eu-west": func(n *Node) { n.Silent = true }}, want: "us-east ap-northeast eu-west"},
-		{name: "nearest is far behind", change: map[ID]func(*Node){"eu-west": func(n *Node) { n.Lag = MaxLag + 1 }}, want: "us-east ap-northeast eu-west", why: "1m0s behind"},
-		{name: "nearest is draining", state: &State{Regions: map[ID]RegionState{"eu-west": {Point: places["eu-west"], Duty: Draining}}}, want: "us-east ap-northeast eu-west", why: "it is draining"},
-		{name: "nearest is drained", state: &State{Regions: map[ID]RegionState{"eu-west": {Point: places["eu-west"], Duty: Drained}}}, want: "us-east ap-northeast eu-west", why: "it is drained"},
-		{name: "all dead", change: map[ID]func(*Node){"eu-west": dead, "us-east": dead, "ap-northeast": dead}, want: "eu-west us-east ap-northeast", why: "no region is fit"},
-		{name: "all drained or dead", change: map[ID]func(*Node){"eu-west": dead, "us-east": dead}, state: &State{Regions: map[ID]RegionState{"ap-northeast": {Point: places["ap-northeast"], Duty: Drained}}}, want: "eu-west us-east ap-northeast"},
-		{name: "overloaded", change: map[ID]func(*Node){"eu-west": func(n *Node) { n.Spill, n.Load, n.Capacity = 1, 300, 100 }}, want: "us-east eu-west ap-northeast", why: "it is at 300 % of its capacity"},
-		{name: "two overloaded", change: map[ID]func(*Node){"eu-west": func(n *Node) { n.Spill = 1 }, "us-east": func(n *Node) { n.Spill = 1 }}, want: "ap-northeast eu-west us-east"},
-		{name: "all overloaded", change: map[ID]func(*Node){"eu-west": func(n *Node) { n.Spill = 1 }, "us-east": func(n *Node) { n.Spill = 1 }, "ap-northeast": func(n *Node) { n.Spill = 1 }},
+		{name: "nearest first", want: "eu-west us-east ap-northeast",
+			why: "eu-west is the nearest region that is fit, at 466 km"},
+		{name: "nearest is dead", change: map[ID]func(*Node){"eu-west": dead}, want: "us-east ap-northeast eu-west",
+			why: "eu-west, at 466 km, is nearer, but none of its 1 nodes is ready"},
+		{name: "nearest is starting", change: map[ID]func(*Node){"eu-west": func(n *Node) { n.Health = Starting }},
+			want: "us-east ap-northeast eu-west"},
+		{name: "nearest flaps", change: map[ID]func(*Node){"eu-west": func(n *Node) { n.Flapping = true }},
+			want: "us-east ap-northeast eu-west"},
+		{name: "nearest is silent", change: map[ID]func(*Node){"eu-west": func(n *Node) { n.Silent = true }},
+			want: "us-east ap-northeast eu-west"},
+		{name: "nearest is far behind", change: map[ID]func(*Node){"eu-west": func(n *Node) { n.Lag = MaxLag + 1 }},
+			want: "us-east ap-northeast eu-west", why: "1m0s behind"},
+		{name: "nearest is draining",
+			state: &State{Regions: map[ID]RegionState{"eu-west": {Point: places["eu-west"], Duty: Draining}}},
+			want:  "us-east ap-northeast eu-west", why: "it is draining"},
+		{name: "nearest is drained",
+			state: &State{Regions: map[ID]RegionState{"eu-west": {Point: places["eu-west"], Duty: Drained}}},
+			want:  "us-east ap-northeast eu-west", why: "it is drained"},
+		{name: "all dead", change: map[ID]func(*Node){"eu-west": dead, "us-east": dead, "ap-northeast": dead},
+			want: "eu-west us-east ap-northeast", why: "no region is fit"},
+		{name: "all drained or dead", change: map[ID]func(*Node){"eu-west": dead, "us-east": dead},
+			state: &State{Regions: map[ID]RegionState{"ap-northeast": {Point: places["ap-northeast"], Duty: Drained}}},
+			want:  "eu-west us-east ap-northeast"},
+		{name: "overloaded", change: map[ID]func(*Node){"eu-west": func(n *Node) {
+			n.Spill, n.Load, n.Capacity = 1, 300, 100
+		}}, want: "us-east eu-west ap-northeast", why: "it is at 300 % of its capacity"},
+		{name: "two overloaded", change: map[ID]func(*Node){"eu-west": func(n *Node) {
+			n.Spill = 1
+		}, "us-east": func(n *Node) { n.Spill = 1 }}, want: "ap-northeast eu-west us-east"},
+		{name: "all overloaded", change: map[ID]func(*Node){"eu-west": func(n *Node) {
+			n.Spill = 1
+		}, "us-east": func(n *Node) { n.Spill = 1 }, "ap-northeast": func(n *Node) { n.Spill = 1 }},
 			want: "eu-west us-east ap-northeast"},
-		{name: "known but never heard of", state: &State{Regions: map[ID]RegionState{"uk": {Point: london}, "w": {Point: london, Witness: true}}}, want: "eu-west us-east ap-northeast uk"},
-		{name: "control knows better where it is", state: &State{Regions: map[ID]RegionState{"us-east": {Point: london}}}, want: "us-east eu-west ap-northeast"},
+		{name: "known but never heard of",
+			state: &State{Regions: map[ID]RegionState{"uk": {Point: london}, "w": {Point: london, Witness: true}}},
+			want:  "eu-west us-east ap-northeast uk"},
+		{name: "control knows better where it is",
+			state: &State{Regions: map[ID]RegionState{"us-east": {Point: london}}},
+			want:  "us-east eu-west ap-northeast"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -84,7 +110,8 @@ func TestRoute(t *testing.T) {
 			}
 		})
 	}
-	if r := NewView("x", "us-east", nil, nil, time.Time{}).Route(Client{}, nil); len(r.Choices) != 0 || r.Explain() == "" {
+	if r := NewView("x", "us-east", nil, nil, time.Time{}).Route(Client{}, nil); len(r.Choices) != 0 ||
+		r.Explain() == "" {
 		t.Errorf("no region: %v", r)
 	}
 }
@@ -108,7 +135,8 @@ func TestRouteTies(t *testing.T) {
 // haversine is the textbook's formula, not ours.
 func haversine(a, b geo.Point) float64 {
 	rad := func(d float64) float64 { return d * math.Pi / 180 }
-	s := math.Pow(math.Sin(rad(b.Lat-a.Lat)/2), 2) + math.Cos(rad(a.Lat))*math.Cos(rad(b.Lat))*math.Pow(math.Sin(rad(b.Lng-a.Lng)/2), 2)
+	s := math.Pow(math.Sin(rad(b.Lat-a.Lat)/2), 2) +
+		math.Cos(rad(a.Lat))*math.Cos(rad(b.Lat))*math.Pow(math.Sin(rad(b.Lng-a.Lng)/2), 2)
 	return 2 * 6_371_008.8 * math.Asin(math.Min(1, math.Sqrt(s)))
 }
 
@@ -140,7 +168,8 @@ func TestRouteAgainstBruteForce(t *testing.T) {
 		c := Client{Point: randomPoint(rng), Key: rng.Uint64()}
 		want := slices.Clone(v.Places)
 		slices.SortFunc(want, func(a, b Place) int {
-			return cmp.Or(cmp.Compare(b.Ready, a.Ready), cmp.Compare(haversine(c.Point, a.Point), haversine(c.Point, b.Point)))
+			return cmp.Or(cmp.Compare(b.Ready, a.Ready),
+				cmp.Compare(haversine(c.Point, a.Point), haversine(c.Point, b.Point)))
 		})
 		r := v.Route(c, buf)
 		buf = r.Choices
@@ -185,10 +214,12 @@ func TestSpillKeepsClients(t *testing.T) {
 	const clients = 20_000
 	gone := make([]bool, clients)
 	for _, share := range []float64{0, 0.1, 0.25, 0.5, 0.9, 1} {
-		v := NewView("x", "us-east", []Node{ready("eu-west", euWest, func(n *Node) { n.Spill = share }), ready("us-east", usEast)}, nil, time.Time{})
+		v := NewView("x", "us-east", []Node{ready("eu-west", euWest, func(n *Node) { n.Spill = share }),
+			ready("us-east", usEast)}, nil, time.Time{})
 		left := 0
 		for i := range clients {
-			first := v.Route(Client{Point: london, Key: ClientKey(fmt.Sprintf("10.%d.%d.0/24", i/256, i%256))}, nil).Choices[0].Place.ID
+			first := v.Route(Client{Point: london, Key: ClientKey(fmt.Sprintf("10.%d.%d.0/24", i/256, i%256))}, nil).
+				Choices[0].Place.ID
 			if first == "eu-west" && gone[i] {
 				t.Fatalf("client %d came back as the share grew to %v", i, share)
 			}
@@ -205,14 +236,20 @@ func TestSpillKeepsClients(t *testing.T) {
 
 func TestView(t *testing.T) {
 	nodes := []Node{
-		ready("b", london, func(n *Node) { n.Name, n.RTT, n.Lag, n.Load, n.Capacity, n.Spill = "2", 30, 5, 50, 100, 0.1 }),
-		ready("b", london, func(n *Node) { n.Name, n.RTT, n.Lag, n.Load, n.Capacity, n.Spill = "1", 10, 9, 100, 100, 0.3 }),
+		ready("b", london, func(n *Node) {
+			n.Name, n.RTT, n.Lag, n.Load, n.Capacity, n.Spill = "2", 30, 5, 50, 100, 0.1
+		}),
+		ready("b", london, func(n *Node) {
+			n.Name, n.RTT, n.Lag, n.Load, n.Capacity, n.Spill = "1", 10, 9, 100, 100, 0.3
+		}),
 		ready("b", london, func(n *Node) { n.Name, n.RTT, n.Alive = "3", 20, false }),
 		ready("a", euWest, func(n *Node) { n.Writes = true }),
 	}
-	v := NewView("1", "b", nodes, &State{Regions: map[ID]RegionState{"b": {Point: london, Duty: Draining}}, PrimaryEpoch: 7}, time.Time{})
+	v := NewView("1", "b", nodes,
+		&State{Regions: map[ID]RegionState{"b": {Point: london, Duty: Draining}}, PrimaryEpoch: 7}, time.Time{})
 	b := v.Place("b")
-	if b == nil || b.Ready != 2 || b.RTT != 30 || b.Lag != 5 || b.Load != 0.75 || b.Capacity != 200 || b.Spill != 0.2 || b.State.Duty != Draining || len(b.Nodes) != 3 || b.Nodes[0].Name != "1" || v.Epoch != 7 {
+	if b == nil || b.Ready != 2 || b.RTT != 30 || b.Lag != 5 || b.Load != 0.75 || b.Capacity != 200 || b.Spill != 0.2 ||
+		b.State.Duty != Draining || len(b.Nodes) != 3 || b.Nodes[0].Name != "1" || v.Epoch != 7 {
 		t.Errorf("b is %+v", b)
 	}
 	if v.Place("c") != nil {
@@ -240,11 +277,14 @@ func TestAdvice(t *testing.T) {
 		next string
 	}{
 		{"all is well", node(func(*Node) {}), ""},
-		{"a third of its Redis is gone", node(func(n *Node) { n.Uncached = 1. / 3 }), "33 % of its Redis is missing, so PostgreSQL answers more reads; what to start is told at its nodes by: shortline doctor"},
-		{"no node is ready", node(func(n *Node) { n.Health, n.Admin = Starting, "http://b:8081" }), "curl http://b:8081/readyz"},
+		{"a third of its Redis is gone", node(func(n *Node) { n.Uncached = 1. / 3 }), "33 % of its Redis is missing, " +
+			"so PostgreSQL answers more reads; what to start is told at its nodes by: shortline doctor"},
+		{"no node is ready", node(func(n *Node) { n.Health, n.Admin = Starting, "http://b:8081" }),
+			"curl http://b:8081/readyz"},
 		{"its nodes are down", node(func(n *Node) { n.Alive = false }), "systemctl start shortline"},
 	} {
-		v := NewView("1", "a", []Node{ready("a", euWest), c.node}, &State{Regions: map[ID]RegionState{"w": {Witness: true}}}, time.Time{})
+		v := NewView("1", "a", []Node{ready("a", euWest), c.node},
+			&State{Regions: map[ID]RegionState{"w": {Witness: true}}}, time.Time{})
 		if got := v.Advice("b"); (got == "") != (c.next == "") || !strings.HasSuffix(got, c.next) {
 			t.Errorf("%s: %q, want %q", c.name, got, c.next)
 		}

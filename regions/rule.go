@@ -49,7 +49,8 @@ const (
 	RuleInvalid         Rule = "invalid"
 )
 
-var forceable = []Rule{RuleCapacity, RuleHeld, RuleDrained, RuleNotSuspected, RuleNotCaughtUp, RuleRecentAbort, RuleRecentFailover, RulePaused}
+var forceable = []Rule{RuleCapacity, RuleHeld, RuleDrained, RuleNotSuspected, RuleNotCaughtUp, RuleRecentAbort,
+	RuleRecentFailover, RulePaused}
 
 // Forceable tells whether an operator may override the rule.
 func (r Rule) Forceable() bool { return slices.Contains(forceable, r) }

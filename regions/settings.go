@@ -60,7 +60,8 @@ type SettingsAnswer struct {
 }
 
 // neededSettings are those of which a standby needs at least its primary's value.
-var neededSettings = []string{"max_connections", "max_locks_per_transaction", "max_prepared_transactions", "max_wal_senders", "max_worker_processes"}
+var neededSettings = []string{"max_connections", "max_locks_per_transaction", "max_prepared_transactions",
+	"max_wal_senders", "max_worker_processes"}
 
 func (s ServerSettings) of(name string) Setting {
 	i := slices.IndexFunc(s.Settings, func(one Setting) bool { return one.Name == name })
@@ -80,7 +81,8 @@ func less(a, b string) bool {
 // waits tells whether a restart would bring a server what it was given. A standby does not get less of what it needs before the primary has.
 func (s ServerSettings) waits(primary ServerSettings) bool {
 	return slices.ContainsFunc(s.Settings, func(one Setting) bool {
-		return one.Next != "" && (s.Primary || !slices.Contains(neededSettings, one.Name) || !less(one.Next, primary.of(one.Name).Value))
+		return one.Next != "" &&
+			(s.Primary || !slices.Contains(neededSettings, one.Name) || !less(one.Next, primary.of(one.Name).Value))
 	})
 }
 
@@ -138,7 +140,9 @@ func primaryLast(servers []ServerSettings) (standbys []ServerSettings, primary S
 
 // early tells whether a primary would get more than a standby allows.
 func early(name, value string, standbys []ServerSettings) bool {
-	return slices.Contains(neededSettings, name) && slices.ContainsFunc(standbys, func(s ServerSettings) bool { return less(s.of(name).Value, value) })
+	return slices.Contains(neededSettings, name) && slices.ContainsFunc(standbys, func(s ServerSettings) bool {
+		return less(s.of(name).Value, value)
+	})
 }
 
 // Left tells people what is left to do once Next has nothing.
@@ -148,7 +152,8 @@ func (c SettingsChange) Left(servers []ServerSettings) []string {
 	var waiting []ID
 	for _, s := range servers {
 		if len(s.Settings) == 0 {
-			left = append(left, fmt.Sprintf("%s does not tell its settings (%s); once it does: %s", s.Region, s.Err, c.command("")))
+			left = append(left, fmt.Sprintf("%s does not tell its settings (%s); once it does: %s",
+				s.Region, s.Err, c.command("")))
 		}
 	}
 	for _, s := range standbys {
@@ -161,14 +166,18 @@ func (c SettingsChange) Left(servers []ServerSettings) []string {
 		left = append(left, fmt.Sprintf("restart PostgreSQL of %s: %s", joined(waiting), c.command("--restart")))
 	case len(left) > 0: // the primary has its turn after that
 	case c.holds(primary):
-		left = append(left, fmt.Sprintf("%s, the primary, has to wait until every standby allows as much: %s", primary.Region, c.command("--restart")))
+		left = append(left, fmt.Sprintf("%s, the primary, has to wait until every standby allows as much: %s",
+			primary.Region, c.command("--restart")))
 	case !primary.waits(primary):
 	case slices.ContainsFunc(primary.Settings, func(s Setting) bool {
 		return less(s.Next, s.Value) && s.Next != "" && slices.Contains(neededSettings, s.Name)
 	}):
-		left = append(left, fmt.Sprintf("restart PostgreSQL of %s, the primary, while writes wait: %s", primary.Region, c.command("--restart-primary")))
+		left = append(left, fmt.Sprintf("restart PostgreSQL of %s, the primary, while writes wait: %s",
+			primary.Region, c.command("--restart-primary")))
 	default:
-		left = append(left, fmt.Sprintf("restart PostgreSQL of %s, the primary: a switchover does it (shortline region switchover --to REGION), or while writes wait: %s", primary.Region, c.command("--restart-primary")))
+		left = append(left,
+			fmt.Sprintf("restart PostgreSQL of %s, the primary: a switchover does it (shortline region switchover "+
+				"--to REGION), or while writes wait: %s", primary.Region, c.command("--restart-primary")))
 	}
 	return left
 }

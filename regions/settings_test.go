@@ -18,11 +18,14 @@ type tuned struct {
 func (d *tuned) servers() (all []ServerSettings) {
 	for _, id := range []ID{"a", "b", "c"} {
 		given := d.given[id]
-		connections := Setting{Name: "max_connections", Value: strconv.Itoa(d.allows[id]), Given: given["max_connections"]}
+		connections := Setting{
+			Name: "max_connections", Value: strconv.Itoa(d.allows[id]), Given: given["max_connections"],
+		}
 		if d.next(id) != d.allows[id] {
 			connections.Next = strconv.Itoa(d.next(id))
 		}
-		s := ServerSettings{Region: id, Primary: id == d.primary, Works: id != d.away, Settings: []Setting{connections, {Name: "work_mem", Value: given["work_mem"], Given: given["work_mem"]}}}
+		s := ServerSettings{Region: id, Primary: id == d.primary, Works: id != d.away,
+			Settings: []Setting{connections, {Name: "work_mem", Value: given["work_mem"], Given: given["work_mem"]}}}
 		if id == d.away {
 			s.Settings[0].Value, s.Settings[0].Next = "", ""
 		}
@@ -70,14 +73,21 @@ func TestSettingsInOrder(t *testing.T) {
 		left   string
 	}{
 		{"what needs no restart", SettingsChange{Set: map[string]string{"work_mem": "8MB"}}, "b+ c+ a+", ""},
-		{"more connections, without a restart", SettingsChange{Set: map[string]string{"max_connections": "300"}}, "b+ c+", "restart PostgreSQL of b, c: shortline region settings max_connections=300 --restart"},
-		{"more connections", SettingsChange{Set: map[string]string{"max_connections": "300"}, Restart: true}, "b+ c+ b! wait c! wait a+", "a switchover does it"},
-		{"more connections, everywhere", SettingsChange{Set: map[string]string{"max_connections": "300"}, RestartPrimary: true}, "b+ c+ b! wait c! wait a+ a! wait", ""},
-		{"fewer connections", SettingsChange{Set: map[string]string{"max_connections": "100"}, Restart: true}, "b+ c+ a+", "the primary, while writes wait: shortline region settings max_connections=100 --restart-primary"},
-		{"fewer connections, everywhere", SettingsChange{Set: map[string]string{"max_connections": "100"}, RestartPrimary: true}, "b+ c+ a+ a! wait b! wait c! wait", ""},
+		{"more connections, without a restart", SettingsChange{Set: map[string]string{"max_connections": "300"}},
+			"b+ c+", "restart PostgreSQL of b, c: shortline region settings max_connections=300 --restart"},
+		{"more connections", SettingsChange{Set: map[string]string{"max_connections": "300"}, Restart: true},
+			"b+ c+ b! wait c! wait a+", "a switchover does it"},
+		{"more connections, everywhere", SettingsChange{Set: map[string]string{"max_connections": "300"},
+			RestartPrimary: true}, "b+ c+ b! wait c! wait a+ a! wait", ""},
+		{"fewer connections", SettingsChange{Set: map[string]string{"max_connections": "100"}, Restart: true},
+			"b+ c+ a+",
+			"the primary, while writes wait: shortline region settings max_connections=100 --restart-primary"},
+		{"fewer connections, everywhere", SettingsChange{Set: map[string]string{"max_connections": "100"},
+			RestartPrimary: true}, "b+ c+ a+ a! wait b! wait c! wait", ""},
 		{"nothing", SettingsChange{Restart: true, RestartPrimary: true}, "", ""},
 	} {
-		d := &tuned{primary: "a", given: map[ID]map[string]string{"a": {}, "b": {}, "c": {}}, allows: map[ID]int{"a": 200, "b": 200, "c": 200}}
+		d := &tuned{primary: "a", given: map[ID]map[string]string{"a": {}, "b": {}, "c": {}},
+			allows: map[ID]int{"a": 200, "b": 200, "c": 200}}
 		var steps []string
 		for range 30 {
 			step := test.change.Next(d.servers())
@@ -99,7 +109,8 @@ func TestSettingsInOrder(t *testing.T) {
 		if got := strings.Join(steps, " "); got != test.steps {
 			t.Errorf("%s: %s, want %s", test.name, got, test.steps)
 		}
-		if left := strings.Join(test.change.Left(d.servers()), "; "); !strings.Contains(left, test.left) || test.left == "" && left != "" {
+		if left := strings.Join(test.change.Left(d.servers()), "; "); !strings.Contains(left, test.left) ||
+			test.left == "" && left != "" {
 			t.Errorf("%s: left is %q, want %q", test.name, left, test.left)
 		}
 	}
@@ -107,14 +118,16 @@ func TestSettingsInOrder(t *testing.T) {
 
 // A standby that is away holds up what would leave it behind, and nothing else.
 func TestSettingsWithoutAStandby(t *testing.T) {
-	d := &tuned{primary: "a", given: map[ID]map[string]string{"a": {}, "b": {}, "c": {}}, allows: map[ID]int{"a": 200, "b": 200, "c": 200}}
+	d := &tuned{primary: "a", given: map[ID]map[string]string{"a": {}, "b": {}, "c": {}},
+		allows: map[ID]int{"a": 200, "b": 200, "c": 200}}
 	servers := d.servers()
 	servers[1] = ServerSettings{Region: "b", Err: "no route"}
 	change := SettingsChange{Set: map[string]string{"max_connections": "300", "work_mem": "it's"}, Restart: true}
 	if step := change.Next(servers[:2]); step.Region != "a" || len(step.Set) != 1 || step.Set["work_mem"] == "" {
 		t.Errorf("%+v", step)
 	}
-	want := `b does not tell its settings (no route); once it does: shortline region settings max_connections=300 'work_mem=it'\''s'`
+	want := `b does not tell its settings (no route); once it does: shortline region settings max_connections=300 ` +
+		`'work_mem=it'\''s'`
 	if left := change.Left(servers); len(left) != 1 || left[0] != want {
 		t.Errorf("%q", left)
 	}

@@ -161,7 +161,8 @@ func (s Situation) answered() []ID {
 // LinedUp returns the standbys among the members that follow another one of them, the head, or are about to; none where head is "".
 func (s Situation) LinedUp(members []ID) (head ID, behind []ID) {
 	for _, id := range members {
-		if st := s.Sights[id].Status; st.Upstream != id && slices.Contains(members, st.Upstream) && (head == "" || head == st.Upstream) {
+		if st := s.Sights[id].Status; st.Upstream != id && slices.Contains(members, st.Upstream) &&
+			(head == "" || head == st.Upstream) {
 			head, behind = st.Upstream, append(behind, id)
 		}
 	}
@@ -175,13 +176,16 @@ func (s Situation) Suspicion(p Policy) []string {
 	var why []string
 	silent := !primary.Answers() || primary.Status.Role != RolePrimary
 	if s.Renewed >= p.SuspectAlive || silent && s.Renewed >= p.Suspect || s.gone(p) && s.Renewed >= p.SuspectGone {
-		why = append(why, fmt.Sprintf("the lease of %s was not renewed for %v", s.State.Primary, s.Renewed.Round(10*time.Millisecond)))
+		why = append(why, fmt.Sprintf("the lease of %s was not renewed for %v",
+			s.State.Primary, s.Renewed.Round(10*time.Millisecond)))
 	}
 	if s.probesFail(p) {
-		why = append(why, fmt.Sprintf("the database of %s has not answered for %v, and nobody streams from it", s.State.Primary, primary.Failing.Round(10*time.Millisecond)))
+		why = append(why, fmt.Sprintf("the database of %s has not answered for %v, and nobody streams from it",
+			s.State.Primary, primary.Failing.Round(10*time.Millisecond)))
 	}
 	if id := s.remembers(); id != "" && s.Sights[id].Ahead >= aheadFor {
-		why = append(why, fmt.Sprintf("the database of %s has the log up to %v only, and %s has it up to %v: it was put back to an older copy, or its disk has lost some",
+		why = append(why, fmt.Sprintf("the database of %s has the log up to %v only, and %s has it up to %v: "+
+			"it was put back to an older copy, or its disk has lost some",
 			s.State.Primary, primary.Status.Position, id, s.Sights[id].Status.Position))
 	}
 	if len(why) > 0 && primary.Err != "" {
@@ -241,7 +245,9 @@ func (s Situation) Blockers(a Ask, p Policy) []*RefusedError {
 	p = p.WithDefaults()
 	var all []*RefusedError
 	add := func(why *RefusedError) {
-		if why != nil && !slices.Contains(a.Force, why.Rule) && !slices.ContainsFunc(all, func(o *RefusedError) bool { return *o == *why }) {
+		if why != nil && !slices.Contains(a.Force, why.Rule) && !slices.ContainsFunc(all, func(o *RefusedError) bool {
+			return *o == *why
+		}) {
 			all = append(all, why)
 		}
 	}
@@ -306,14 +312,16 @@ func (s Situation) lossBlockers(a Ask, add func(*RefusedError)) {
 		}
 	}
 	if a.Kind == Failover && s.State.Durability.Mode == Degraded {
-		add(refuse(RuleDegraded, "no standby has to confirm writes (%s): a failover could lose some", s.State.Durability.Why))
+		add(refuse(RuleDegraded, "no standby has to confirm writes (%s): a failover could lose some",
+			s.State.Durability.Why))
 	}
 }
 
 func (s Situation) switchoverBlockers(a Ask, p Policy, add func(*RefusedError)) {
 	primary := s.Sights[s.State.Primary]
 	if !primary.Answers() || primary.Status.Role != RolePrimary {
-		add(refuse(RuleSourceSilent, "the database of %s does not take part%s; that would be a failover", s.State.Primary, because(primary.Err)))
+		add(refuse(RuleSourceSilent, "the database of %s does not take part%s; that would be a failover",
+			s.State.Primary, because(primary.Err)))
 		return
 	}
 	if a.To == "" || s.inLineage(a.To) != nil {
@@ -332,7 +340,8 @@ func (s Situation) switchoverBlockers(a Ask, p Policy, add func(*RefusedError)) 
 
 func (s Situation) automaticBlockers(p Policy, add func(*RefusedError)) {
 	if s.Led < p.Grace() {
-		add(refuse(RuleLeaderGrace, "this controller has led for %v only; it suspects nobody before %v", s.Led.Round(time.Millisecond), p.Grace()))
+		add(refuse(RuleLeaderGrace, "this controller has led for %v only; it suspects nobody before %v",
+			s.Led.Round(time.Millisecond), p.Grace()))
 	}
 	if len(s.Suspicion(p)) == 0 {
 		add(refuse(RuleNotSuspected, "%s works as far as can be seen", s.State.Primary))
@@ -368,13 +377,15 @@ func (s Situation) better(a, b ID) bool {
 
 // Intent is the command that begins what is asked for, after Blockers found nothing.
 func (s Situation) Intent(a Ask, evidence []string) *Intent {
-	in := &Intent{Kind: a.Kind, Epoch: s.State.Epoch + 1, From: s.State.Primary, To: a.To, Automatic: a.Automatic, AllowLoss: a.AllowLoss, Evidence: evidence}
+	in := &Intent{Kind: a.Kind, Epoch: s.State.Epoch + 1, From: s.State.Primary, To: a.To, Automatic: a.Automatic,
+		AllowLoss: a.AllowLoss, Evidence: evidence}
 	for _, id := range s.answered() {
 		if a.Kind == Switchover || a.AllowLoss || id == a.To || slices.Contains(s.State.Sync, id) {
 			in.Members = append(in.Members, id)
 		}
 		st := s.Sights[id].Status
-		in.Evidence = append(in.Evidence, fmt.Sprintf("%s answers: epoch %d, timeline %d, %v", id, st.Epoch, st.Timeline, st.Position))
+		in.Evidence = append(in.Evidence,
+			fmt.Sprintf("%s answers: epoch %d, timeline %d, %v", id, st.Epoch, st.Timeline, st.Position))
 	}
 	return in
 }

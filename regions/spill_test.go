@@ -103,7 +103,8 @@ func TestSpillDoesNotOscillate(t *testing.T) {
 	w := newSpillWorld(stepper())
 	w.demand = [3]float64{1600, 400, 300}
 	end, high, low, turns := w.settle(20)
-	t.Logf("load at the end %.3f, %.3f to %.3f in the last ten minutes, %d turns, share %.3f, the next at %.3f", end, low, high, turns, w.share[0], w.load[1])
+	t.Logf("load at the end %.3f, %.3f to %.3f in the last ten minutes, %d turns, share %.3f, the next at %.3f",
+		end, low, high, turns, w.share[0], w.load[1])
 	if math.Abs(end-SpillLimit) > 0.04 || high-low > 0.05 || turns > 3 {
 		t.Errorf("it does not settle at %v: end %v, %v to %v, %d turns", SpillLimit, end, low, high, turns)
 	}

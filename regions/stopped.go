@@ -30,7 +30,8 @@ func (s Situation) Stopped(p Policy) *Stopped {
 	takeOver := func() string { return s.takeOver(p) }
 	lapsed := max(s.Renewed, s.Lapsed)
 	if op := s.State.Operation; op != nil && s.State.PrimaryEpoch != op.Epoch {
-		add(lapsed, func() string { return "wait for its end: shortline region watch" }, "a %s from %s is under way", op.Kind, op.From)
+		add(lapsed, func() string { return "wait for its end: shortline region watch" }, "a %s from %s is under way",
+			op.Kind, op.From)
 		return &all[0]
 	}
 	if primary.Known && !works && primary.Failing >= notable && (primary.Silent == 0 || s.lost()) {
@@ -50,7 +51,8 @@ func (s Situation) Stopped(p Policy) *Stopped {
 		if len(st.Sync) == 1 {
 			absent = string(st.Sync[0]) + " does not stream from it"
 		}
-		add(away, func() string { return s.unblock(p) }, "%s waits for a standby to confirm each write, and %s", id, absent)
+		add(away, func() string { return s.unblock(p) }, "%s waits for a standby to confirm each write, and %s",
+			id, absent)
 	}
 	if more := s.remembers(); works && more != "" {
 		add(s.Sights[more].Ahead, takeOver, "the database of %s has lost some of its log, which %s has", id, more)
@@ -109,7 +111,9 @@ func (s Situation) takeOver(p Policy) string {
 	if best, ok := s.best(); ok {
 		ids = append([]ID{best}, without(ids, best)...)
 	}
-	for _, v := range []Verb{{}, {Force: []Rule{RuleHeld}}, {AllowDataLoss: true}, {AllowDataLoss: true, Force: []Rule{RuleHeld}}} {
+	for _, v := range []Verb{
+		{}, {Force: []Rule{RuleHeld}}, {AllowDataLoss: true}, {AllowDataLoss: true, Force: []Rule{RuleHeld}},
+	} {
 		for _, id := range ids {
 			v.Verb, v.To, v.DryRun = VerbFailover, id, true
 			if len(s.VerbBlockers(v, p, Room{})) > 0 {

@@ -28,12 +28,14 @@ func TestStopped(t *testing.T) {
 			s.see("a", func(a *Sight) { a.Silent, a.Failing = time.Minute, time.Minute })
 		}, "", "", 0},
 		{"a lease is renewed late", func(_ *testing.T, s *Situation) { s.Renewed = time.Second }, "", "", 0},
-		{"no standby is left", func(_ *testing.T, s *Situation) { alone(s) }, "a waits for a standby to confirm each write, and none of b, c streams", "shortline region drain b", 30},
+		{"no standby is left", func(_ *testing.T, s *Situation) { alone(s) },
+			"a waits for a standby to confirm each write, and none of b, c streams", "shortline region drain b", 30},
 		{"no standby is left, and none is needed", func(_ *testing.T, s *Situation) {
 			alone(s)
 			s.see("a", func(a *Sight) { a.Status.Sync = nil })
 		}, "", "", 0},
-		{"the region is dead", func(_ *testing.T, s *Situation) { s.dead() }, "the database of a does not work", "another region takes over by itself", 3},
+		{"the region is dead", func(_ *testing.T, s *Situation) { s.dead() }, "the database of a does not work",
+			"another region takes over by itself", 3},
 		{"the region is dead, and this leader is new", func(_ *testing.T, s *Situation) {
 			s.dead()
 			s.Lapsed = time.Minute
@@ -46,9 +48,12 @@ func TestStopped(t *testing.T) {
 			s.dead()
 			s.see("c", silent(time.Minute))
 		}, "the database of a does not work", "--to b --allow-data-loss", 3},
-		{"the nodes are dead", func(_ *testing.T, s *Situation) { s.Renewed = 4 * time.Second }, "no node of a renews its lease", "start the nodes of a", 4},
+		{"the nodes are dead", func(_ *testing.T, s *Situation) { s.Renewed = 4 * time.Second },
+			"no node of a renews its lease", "start the nodes of a", 4},
 		{"PostgreSQL does not start", func(_ *testing.T, s *Situation) {
-			s.see("a", func(a *Sight) { a.Failing, a.Err, a.Status = 9*time.Second, "no room", DatabaseStatus{Role: RoleDown} })
+			s.see("a", func(a *Sight) {
+				a.Failing, a.Err, a.Status = 9*time.Second, "no room", DatabaseStatus{Role: RoleDown}
+			})
 			for _, id := range []ID{"b", "c"} {
 				s.see(id, func(b *Sight) { b.Status.Streaming = false })
 			}
@@ -63,7 +68,8 @@ func TestStopped(t *testing.T) {
 		got := s.Stopped(Policy{})
 		switch {
 		case got == nil && c.why == "":
-		case got == nil || c.why == "" || !strings.Contains(got.Why, c.why) || !strings.Contains(got.Next, c.next) || got.ForS < c.since-0.01 || got.ForS > c.since+0.01:
+		case got == nil || c.why == "" || !strings.Contains(got.Why, c.why) || !strings.Contains(got.Next, c.next) ||
+			got.ForS < c.since-0.01 || got.ForS > c.since+0.01:
 			t.Errorf("%s: %+v; want %q and %q for %v s", c.name, got, c.why, c.next, c.since)
 		}
 		if l := s.Cluster(Policy{}, "a", t0).Stopped; (l == nil) != (got == nil) {
@@ -92,20 +98,25 @@ func TestRegionsNext(t *testing.T) {
 		lag   bool
 	}{
 		{"it is well", func(*testing.T, *Situation) {}, "", true},
-		{"it is silent", func(_ *testing.T, s *Situation) { s.see("b", func(b *Sight) { b.Silent = time.Minute }) }, "systemctl start shortline-db", true},
+		{"it is silent", func(_ *testing.T, s *Situation) { s.see("b", func(b *Sight) { b.Silent = time.Minute }) },
+			"systemctl start shortline-db", true},
 		{"it was failed over from", held, "shortline region undrain b", true},
 		{"it was failed over from, and rejoins", func(t *testing.T, s *Situation) {
 			held(t, s)
 			s.see("b", func(b *Sight) { b.Status = DatabaseStatus{Role: RoleRejoin} })
 		}, "wait until its database is a standby again, then: shortline region undrain b", false},
 		{"it is of another history", func(_ *testing.T, s *Situation) {
-			s.see("b", func(b *Sight) { b.Status.Timeline, b.Status.Streaming, b.Steady, b.Away = 7, false, 0, time.Minute })
+			s.see("b", func(b *Sight) {
+				b.Status.Timeline, b.Status.Streaming, b.Steady, b.Away = 7, false, 0, time.Minute
+			})
 			s.see("a", func(a *Sight) { a.Status.Standbys = map[ID]LSN{"c": 990} })
 		}, "journalctl -u shortline-db", false},
 		{"its database does not start", func(_ *testing.T, s *Situation) {
 			s.see("b", func(b *Sight) { b.Failing, b.Status = time.Minute, DatabaseStatus{Role: RoleDown} })
 		}, "see why PostgreSQL does not work", false},
-		{"it replays nothing", func(_ *testing.T, s *Situation) { s.see("b", func(b *Sight) { b.Status.Paused = true }) }, "SELECT pg_wal_replay_resume()", true},
+		{"it replays nothing", func(_ *testing.T, s *Situation) {
+			s.see("b", func(b *Sight) { b.Status.Paused = true })
+		}, "SELECT pg_wal_replay_resume()", true},
 		{"it is drained", func(_ *testing.T, s *Situation) {
 			s.State = s.State.withRegion("b", func(r *RegionState) { r.Duty = Drained })
 		}, "shortline region undrain b", true},
@@ -113,7 +124,8 @@ func TestRegionsNext(t *testing.T) {
 		s := calm(t)
 		c.given(t, &s)
 		b := s.Cluster(Policy{}, "a", t0).Regions[1]
-		if b.Name != "b" || (c.next == "") != (b.Next == "") || !strings.Contains(b.Next, c.next) || (b.LagBytes != nil) != c.lag {
+		if b.Name != "b" || (c.next == "") != (b.Next == "") || !strings.Contains(b.Next, c.next) ||
+			(b.LagBytes != nil) != c.lag {
 			t.Errorf("%s: next %q, lag %v; want %q, lag %v", c.name, b.Next, b.LagBytes, c.next, c.lag)
 		}
 		if e := s.Explain("b", Policy{}, Room{}); e.Next != b.Next {
@@ -130,7 +142,8 @@ func TestExplainNamesTheWay(t *testing.T) {
 		says         string
 	}{
 		{"all is well", "b", func(*testing.T, *Situation) {}, "shortline region switchover --to b"},
-		{"the primary is dead", "b", func(_ *testing.T, s *Situation) { s.dead() }, "b can become primary now, without a: shortline region failover --to b"},
+		{"the primary is dead", "b", func(_ *testing.T, s *Situation) { s.dead() },
+			"b can become primary now, without a: shortline region failover --to b"},
 		{"so is a standby", "b", func(_ *testing.T, s *Situation) {
 			s.dead()
 			s.see("c", func(c *Sight) { c.Silent, c.Failing = time.Minute, time.Minute })
@@ -143,7 +156,8 @@ func TestExplainNamesTheWay(t *testing.T) {
 	} {
 		s := calm(t)
 		c.given(t, &s)
-		if e := s.Explain(ID(c.region), Policy{}, Room{}); !strings.Contains(e.Summary, c.says) || strings.Contains(e.Summary, "came back") {
+		if e := s.Explain(ID(c.region), Policy{}, Room{}); !strings.Contains(e.Summary, c.says) ||
+			strings.Contains(e.Summary, "came back") {
 			t.Errorf("%s: %q, want %q", c.name, e.Summary, c.says)
 		}
 	}

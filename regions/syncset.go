@@ -21,11 +21,13 @@ func (s State) sync(c Command, ch *SyncChange) (State, *RefusedError) {
 		s, why = s.grow(ch.Region)
 	case Narrow:
 		if !slices.Contains(s.Names, ch.Region) || len(s.Names) < 2 {
-			return s, refuse(RuleSyncOrder, "without %s nobody would confirm writes: that is degraded, and has to be said so first", ch.Region)
+			return s, refuse(RuleSyncOrder,
+				"without %s nobody would confirm writes: that is degraded, and has to be said so first", ch.Region)
 		}
 		s.Names = without(s.Names, ch.Region)
 	case Shrink:
-		if !slices.Contains(s.Sync, ch.Region) || slices.Contains(s.Names, ch.Region) || len(s.Names) == 0 && s.Durability.Mode != Async {
+		if !slices.Contains(s.Sync, ch.Region) || slices.Contains(s.Names, ch.Region) ||
+			len(s.Names) == 0 && s.Durability.Mode != Async {
 			return s, refuse(RuleSyncOrder, "the primary waits for %s still, or for nobody", ch.Region)
 		}
 		s.Sync = without(s.Sync, ch.Region)
@@ -37,7 +39,8 @@ func (s State) sync(c Command, ch *SyncChange) (State, *RefusedError) {
 		s.Durability = Durability{Mode: Degraded, Why: c.Why, By: c.By, Since: c.At}
 	case Whole:
 		if s.Durability.Mode != Degraded || len(s.Names) == 0 || !slices.Equal(s.Names, s.Sync) {
-			return s, refuse(RuleSyncOrder, "the sync set is %v, the names are %v, durability is %s", s.Sync, s.Names, s.Durability.Mode)
+			return s, refuse(RuleSyncOrder, "the sync set is %v, the names are %v, durability is %s",
+				s.Sync, s.Names, s.Durability.Mode)
 		}
 		s.Durability = Durability{Mode: Quorum, By: c.By, Since: c.At}
 	default:
@@ -47,7 +50,8 @@ func (s State) sync(c Command, ch *SyncChange) (State, *RefusedError) {
 		return s, why
 	}
 	s.Attempt++
-	return s.note(Entry{At: c.At, Event: event, By: c.By, Why: c.Why, Epoch: s.Epoch, Region: ch.Region, Evidence: ch.Evidence, Overridden: c.Force}), nil
+	return s.note(Entry{At: c.At, Event: event, By: c.By, Why: c.Why, Epoch: s.Epoch, Region: ch.Region,
+		Evidence: ch.Evidence, Overridden: c.Force}), nil
 }
 
 func (s State) grow(id ID) (State, *RefusedError) {

@@ -202,7 +202,8 @@ func (v *View) Advice(id ID) string {
 	case p.Ready == 0:
 		return "see why none of its nodes is ready: curl " + admin + "/readyz"
 	case missing > 0:
-		return fmt.Sprintf("%.0f %% of its Redis is missing, so PostgreSQL answers more reads; what to start is told at its nodes by: shortline doctor", 100*missing)
+		return fmt.Sprintf("%.0f %% of its Redis is missing, so PostgreSQL answers more reads; what to start is told "+
+			"at its nodes by: shortline doctor", 100*missing)
 	}
 	return ""
 }

@@ -101,7 +101,8 @@ func (w *Watch) Situation(s State, renewed, now time.Duration) Situation {
 		w.doing, w.step = doing, mark{}
 	}
 	w.step.set(doing != "", now)
-	out := Situation{State: s, Term: w.term, Led: w.led.age(now), Lapsed: renewed, InHand: w.step.age(now), Sights: make(map[ID]Sight, len(w.sights))}
+	out := Situation{State: s, Term: w.term, Led: w.led.age(now), Lapsed: renewed, InHand: w.step.age(now),
+		Sights: make(map[ID]Sight, len(w.sights))}
 	out.Renewed = min(renewed, out.Led)
 	primary := w.sights[s.Primary]
 	for _, id := range s.Databases() {
@@ -125,7 +126,8 @@ func (w *Watch) Situation(s State, renewed, now time.Duration) Situation {
 			}
 			d.ahead.set(lacks, now)
 		}
-		out.Sights[id] = Sight{Status: d.status, Known: d.known, Err: d.err, Silent: d.silent.age(now), Gone: d.gone.age(now), Failing: d.failing.age(now),
+		out.Sights[id] = Sight{Status: d.status, Known: d.known, Err: d.err, Silent: d.silent.age(now),
+			Gone: d.gone.age(now), Failing: d.failing.age(now),
 			Away: d.away.age(now), Steady: d.steady.age(now), Ahead: d.ahead.age(now), Unmatched: unmatched}
 	}
 	return out

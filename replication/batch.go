@@ -90,7 +90,9 @@ func NewBatcher(store Committer, cfg BatcherConfig) *Batcher {
 	}
 	if r := cfg.Registerer; r != nil {
 		waiting := prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-			Name: "shortline_writes_waiting", Help: "Items waiting to be committed."}, func() float64 { return float64(b.queue.count()) })
+			Name: "shortline_writes_waiting", Help: "Items waiting to be committed."}, func() float64 {
+			return float64(b.queue.count())
+		})
 		r.MustRegister(b.commitSeconds, b.batchItems, b.inFlight, b.overloaded, waiting)
 	}
 	return b
@@ -247,5 +249,6 @@ func (b *Batcher) commitEach(ctx context.Context, batch []*pending, cause error)
 // retryAlone tells whether an error may be the fault of a single write: an unknown outcome must not be tried again, and
 // a store that hangs, closes or takes no writes would do so once more for every write.
 func retryAlone(err error) bool {
-	return !errors.Is(err, ErrOutcomeUnknown) && !errors.Is(err, ErrNotPrimary) && !errors.Is(err, ErrClosed) && !errors.Is(err, context.DeadlineExceeded)
+	return !errors.Is(err, ErrOutcomeUnknown) && !errors.Is(err, ErrNotPrimary) && !errors.Is(err, ErrClosed) &&
+		!errors.Is(err, context.DeadlineExceeded)
 }

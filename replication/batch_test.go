@@ -34,7 +34,9 @@ type ledger struct {
 	ended   int        // guarded by mu: calls whose context was over already
 }
 
-func (l *ledger) Commit(ctx context.Context, writes []replication.Write) ([]replication.Result, replication.Token, error) {
+func (l *ledger) Commit(
+	ctx context.Context, writes []replication.Write,
+) ([]replication.Result, replication.Token, error) {
 	var items []string
 	for _, w := range writes {
 		for _, it := range w.Items {
@@ -180,12 +182,14 @@ func TestBatcherOfNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := &ledger{}
 		b := startBatcher(t, store, replication.BatcherConfig{})
-		if result, token, err := b.Submit(t.Context(), replication.Write{}); err != nil || result.Items != nil || token != (replication.Token{}) {
+		if result, token, err := b.Submit(t.Context(), replication.Write{}); err != nil || result.Items != nil ||
+			token != (replication.Token{}) {
 			t.Errorf("Submit of no items = %+v, %+v, %v", result, token, err)
 		}
 		ctx, cancel := context.WithCancel(t.Context())
 		cancel()
-		if _, _, err := b.Submit(ctx, write("a")); !errors.Is(err, context.Canceled) || errors.Is(err, replication.ErrOutcomeUnknown) {
+		if _, _, err := b.Submit(ctx, write("a")); !errors.Is(err, context.Canceled) ||
+			errors.Is(err, replication.ErrOutcomeUnknown) {
 			t.Errorf("Submit with an ended context: %v", err)
 		}
 		synctest.Wait()
@@ -217,7 +221,8 @@ func TestBatcherGroupsWritersInOrder(t *testing.T) {
 			if a.err != nil || a.token.XID != 2 {
 				t.Errorf("writer %d's answer is %+v", i, a)
 			}
-			if items := a.result.Items; len(items) != 2 || items[0].Rev != uint64(1000*i) || items[1].Rev != uint64(1000*i+1) {
+			if items := a.result.Items; len(items) != 2 || items[0].Rev != uint64(1000*i) ||
+				items[1].Rev != uint64(1000*i+1) {
 				t.Errorf("writer %d got the results %+v, which are not its own", i, items)
 			}
 		}
@@ -344,7 +349,8 @@ func TestBatcherWithdrawsWhatWaits(t *testing.T) {
 		defer cancel()
 		withdrawn, stays := b.submit(ctx, write("withdrawn")), b.submit(t.Context(), write("stays"))
 		time.Sleep(time.Second)
-		if a := returned(t, withdrawn); !errors.Is(a.err, context.DeadlineExceeded) || errors.Is(a.err, replication.ErrOutcomeUnknown) {
+		if a := returned(t, withdrawn); !errors.Is(a.err, context.DeadlineExceeded) ||
+			errors.Is(a.err, replication.ErrOutcomeUnknown) {
 			t.Errorf("a writer that gave up while it waited got %v", a.err)
 		}
 		close(store.gate)
@@ -353,7 +359,8 @@ func TestBatcherWithdrawsWhatWaits(t *testing.T) {
 				t.Error(a.err)
 			}
 		}
-		if want, got := [][]string{{"first"}, {"stays"}}, store.committed(); !slices.EqualFunc(got, want, slices.Equal) {
+		if want, got := [][]string{{"first"}, {"stays"}},
+			store.committed(); !slices.EqualFunc(got, want, slices.Equal) {
 			t.Errorf("the transactions are %v, want %v", got, want)
 		}
 	})
@@ -386,7 +393,8 @@ func TestBatcherOutcomeUnknownWhenTheWriterLeaves(t *testing.T) {
 		defer cancel()
 		c := b.submit(ctx, write("a"))
 		time.Sleep(time.Second)
-		if a := returned(t, c); !errors.Is(a.err, replication.ErrOutcomeUnknown) || !errors.Is(a.err, context.DeadlineExceeded) {
+		if a := returned(t, c); !errors.Is(a.err, replication.ErrOutcomeUnknown) ||
+			!errors.Is(a.err, context.DeadlineExceeded) {
 			t.Errorf("a writer that gave up during the commit got %v", a.err)
 		}
 		close(store.gate)
@@ -468,7 +476,8 @@ func TestBatcherWriterLeavesDuringTheRetry(t *testing.T) {
 		b := startBatcher(t, store, replication.BatcherConfig{})
 		ctx, cancel := context.WithCancel(t.Context())
 		b.submit(t.Context(), write("first"))
-		a, poison, leaves := b.submit(t.Context(), write("a")), b.submit(t.Context(), write("poison")), b.submit(ctx, write("leaves"))
+		a, poison, leaves := b.submit(t.Context(), write("a")), b.submit(t.Context(), write("poison")),
+			b.submit(ctx, write("leaves"))
 		store.gate <- struct{}{} // first
 		store.gate <- struct{}{} // the batch, which fails
 		synctest.Wait()          // a is being committed on its own
@@ -482,7 +491,8 @@ func TestBatcherWriterLeavesDuringTheRetry(t *testing.T) {
 			t.Error(got.err)
 		}
 		written := store.times()["leaves"]
-		if unknown := errors.Is(left.err, replication.ErrOutcomeUnknown); !unknown && (written != 0 || !errors.Is(left.err, context.Canceled)) || written > 1 {
+		if unknown := errors.Is(left.err, replication.ErrOutcomeUnknown); !unknown &&
+			(written != 0 || !errors.Is(left.err, context.Canceled)) || written > 1 {
 			t.Errorf("the writer that left got %v, and its write is there %d times", left.err, written)
 		}
 	})
@@ -512,7 +522,8 @@ func TestBatcherOutcomeUnknownFromTheStore(t *testing.T) {
 				t.Errorf("a writer of the batch got %v", a.err)
 			}
 		}
-		if want, got := [][]string{{"first"}, {"a", "b", "c"}}, store.tried(); !slices.EqualFunc(got, want, slices.Equal) {
+		if want, got := [][]string{{"first"}, {"a", "b", "c"}},
+			store.tried(); !slices.EqualFunc(got, want, slices.Equal) {
 			t.Errorf("the store was asked to commit %v, want %v: an unknown outcome must not be tried again", got, want)
 		}
 	})
@@ -568,7 +579,10 @@ func TestBatcherCommittedComesBeforeTheAnswers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := &ledger{gate: make(chan struct{})}
 		called, hold := make(chan replication.Token, 10), make(chan struct{})
-		b := startBatcher(t, store, replication.BatcherConfig{Committed: func(token replication.Token) { called <- token; <-hold }})
+		b := startBatcher(t, store, replication.BatcherConfig{Committed: func(token replication.Token) {
+			called <- token
+			<-hold
+		}})
 		a, p := b.submit(t.Context(), write("a")), b.submit(t.Context(), write("poison"))
 		close(store.gate)
 		blocked(t, a, "the write is still waiting")
@@ -580,7 +594,8 @@ func TestBatcherCommittedComesBeforeTheAnswers(t *testing.T) {
 			t.Error(got.err)
 		}
 		if got := returned(t, p); !errors.Is(got.err, errPoison) || len(called) != 0 {
-			t.Errorf("a commit that failed is answered with %v, and Committed was called %d times", got.err, len(called))
+			t.Errorf("a commit that failed is answered with %v, and Committed was called %d times",
+				got.err, len(called))
 		}
 	})
 }
@@ -594,7 +609,9 @@ func TestBatcherStress(t *testing.T) {
 	}
 	store := &ledger{}
 	var covered atomic.Uint64 // the greatest XID that Committed was called with
-	b := replication.NewBatcher(store, replication.BatcherConfig{MaxItems: 16, MaxWaiting: 70, Committed: func(token replication.Token) { covered.Store(token.XID) }})
+	b := replication.NewBatcher(store, replication.BatcherConfig{
+		MaxItems: 16, MaxWaiting: 70, Committed: func(token replication.Token) { covered.Store(token.XID) },
+	})
 	ctx, stop := context.WithCancel(t.Context())
 	done := make(chan error, 1)
 	go func() { done <- b.Run(ctx) }()

@@ -27,7 +27,8 @@ func beginCommit(ctx context.Context, batch []*pending, items int) (context.Cont
 
 func endCommit(s trace.Span, t Token, err error) {
 	if s.IsRecording() {
-		s.SetAttributes(attribute.Int64("shortline.epoch", int64(t.Epoch)), attribute.Int64("shortline.xid", int64(t.XID)))
+		s.SetAttributes(attribute.Int64("shortline.epoch", int64(t.Epoch)),
+			attribute.Int64("shortline.xid", int64(t.XID)))
 	}
 	span.End(s, err)
 }

@@ -133,12 +133,20 @@ func NewFeed(source Source, target Target, cfg FeedConfig) *Feed {
 	cfg.FallbackAfter = cmp.Or(cfg.FallbackAfter, 5*time.Second)
 	cfg.Log = cmp.Or(cfg.Log, slog.New(slog.DiscardHandler))
 	f := &Feed{
-		cfg: cfg, source: source, target: target, poke: make(chan struct{}, 1), hint: make(chan struct{}, 1), proven: make(chan struct{}, 1), advance: make(chan struct{}),
-		changes:   prometheus.NewCounter(prometheus.CounterOpts{Name: "shortline_feed_changes_total", Help: "Changes read from the feed."}),
-		snapshots: prometheus.NewCounter(prometheus.CounterOpts{Name: "shortline_feed_snapshots_total", Help: "Full snapshots begun, the first one at start included."}),
-		polls:     prometheus.NewCounter(prometheus.CounterOpts{Name: "shortline_feed_polls_total", Help: "Times that the database was asked for changes."}),
+		cfg: cfg, source: source, target: target, poke: make(chan struct{}, 1), hint: make(chan struct{}, 1),
+		proven: make(chan struct{}, 1), advance: make(chan struct{}),
+		changes: prometheus.NewCounter(prometheus.CounterOpts{
+			Name: "shortline_feed_changes_total", Help: "Changes read from the feed.",
+		}),
+		snapshots: prometheus.NewCounter(prometheus.CounterOpts{
+			Name: "shortline_feed_snapshots_total", Help: "Full snapshots begun, the first one at start included.",
+		}),
+		polls: prometheus.NewCounter(prometheus.CounterOpts{
+			Name: "shortline_feed_polls_total", Help: "Times that the database was asked for changes.",
+		}),
 		resyncs: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "shortline_feed_resyncs_total",
-			Help: "Times that memory could not be brought up to date from where it was and had to be read anew."}, []string{"reason"}),
+			Help: "Times that memory could not be brought up to date from where it was and had to be read anew."},
+			[]string{"reason"}),
 	}
 	f.unreplayed.Store(-1)
 	f.heads.init(f.newest, cfg.ReadTimeout)
@@ -154,7 +162,8 @@ func NewFeed(source Source, target Target, cfg FeedConfig) *Feed {
 func (f *Feed) register(r prometheus.Registerer) {
 	r.MustRegister(f.changes, f.snapshots, f.polls, f.resyncs,
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-			Name: "shortline_feed_lag_seconds", Help: "Upper bound of how far memory is behind the primary; -1 before the first snapshot."},
+			Name: "shortline_feed_lag_seconds",
+			Help: "Upper bound of how far memory is behind the primary; -1 before the first snapshot."},
 			func() float64 {
 				if a := f.applied.Load(); a != nil {
 					return time.Since(a.At).Seconds()
@@ -162,7 +171,8 @@ func (f *Feed) register(r prometheus.Registerer) {
 				return -1
 			}),
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-			Name: "shortline_feed_local_snapshot", Help: "1 while the node answers from its local snapshot, because the database cannot be read."},
+			Name: "shortline_feed_local_snapshot",
+			Help: "1 while the node answers from its local snapshot, because the database cannot be read."},
 			func() float64 {
 				if f.local.Load() != nil {
 					return 1
@@ -171,7 +181,9 @@ func (f *Feed) register(r prometheus.Registerer) {
 			}))
 	if _, ok := f.source.(Lagger); ok {
 		r.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-			Name: "shortline_feed_lag_bytes", Help: "Log that the local database has received and memory does not show; -1 while it is not known."}, f.lagBytes))
+			Name: "shortline_feed_lag_bytes",
+			Help: "Log that the local database has received and memory does not show; -1 while it is not known."},
+			f.lagBytes))
 	}
 }
 

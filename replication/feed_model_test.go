@@ -75,7 +75,9 @@ func (tx *transaction) put(id shortline.StoreID, name string) *transaction {
 	tx.ops = append(tx.ops, func() {
 		r := tx.row(id)
 		r.exists, r.name, r.rev = true, name, r.rev+1
-		tx.change(shortline.Change{Kind: shortline.StorePut, Rev: r.rev, Subject: string(id), Store: &shortline.Store{ID: id, Name: name}})
+		tx.change(shortline.Change{
+			Kind: shortline.StorePut, Rev: r.rev, Subject: string(id), Store: &shortline.Store{ID: id, Name: name},
+		})
 	})
 	return tx
 }
@@ -192,7 +194,9 @@ type saved struct {
 func (db *database) save() *saved {
 	db.mu.Lock()
 	defer db.mu.Unlock()
-	return &saved{db.epoch, db.next, db.lsn, copyStores(db.stores), maps.Clone(db.keys), slices.Clone(db.changes), db.pruned}
+	return &saved{
+		db.epoch, db.next, db.lsn, copyStores(db.stores), maps.Clone(db.keys), slices.Clone(db.changes), db.pruned,
+	}
 }
 
 // rewind makes the database what it was. What was open is gone; numbers given out since are given out again.
@@ -470,7 +474,8 @@ func (db *database) differences(m *memory) []string {
 			}
 		}
 		if name != wantName || length != wantLength {
-			all = append(all, fmt.Sprintf("store %s is %q with %d waiting, want %q with %d", id, name, length, wantName, wantLength))
+			all = append(all,
+				fmt.Sprintf("store %s is %q with %d waiting, want %q with %d", id, name, length, wantName, wantLength))
 		}
 	}
 	m.mu.Lock()
@@ -526,7 +531,8 @@ func (db *database) foreign(m *memory) []string {
 		if r == nil {
 			r = &storeRow{}
 		}
-		if s.rev > r.rev || s.queueRev > r.queueRev || s.rev == r.rev && (s.exists != r.exists || s.exists && s.name != r.name) ||
+		if s.rev > r.rev || s.queueRev > r.queueRev ||
+			s.rev == r.rev && (s.exists != r.exists || s.exists && s.name != r.name) ||
 			s.queueRev == r.queueRev && (s.queued != r.queued || s.queued && s.length != r.length) {
 			all = append(all, string(id))
 		}
@@ -559,7 +565,9 @@ func (n *node) Begin() replication.View {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.begun++
-	return &memory{careless: n.careless, stores: map[shortline.StoreID]storeRow{}, keys: map[shortline.KeyID]shortline.Key{}}
+	return &memory{
+		careless: n.careless, stores: map[shortline.StoreID]storeRow{}, keys: map[shortline.KeyID]shortline.Key{},
+	}
 }
 
 func (n *node) Install(v replication.View) {

@@ -237,7 +237,8 @@ func (f *Feed) compareClocks(dated, now time.Time) {
 	if off := ahead > maxAhead; off != f.dated && (off || ahead < maxAhead/2) {
 		f.dated = off
 		if off {
-			f.cfg.Log.Warn("the clock of the node that writes is ahead of this node's: ages are off by that; let all nodes follow the same time servers (chrony, systemd-timesyncd)",
+			f.cfg.Log.Warn("the clock of the node that writes is ahead of this node's: ages are off by that; "+
+				"let all nodes follow the same time servers (chrony, systemd-timesyncd)",
 				"ahead_seconds", ahead.Seconds())
 		} else {
 			f.cfg.Log.Info("the clocks of the node that writes and of this node agree again")

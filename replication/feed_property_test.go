@@ -156,7 +156,8 @@ func (tr *troubled) check() {
 		return // memory is of a former history, and says so
 	}
 	for _, id := range tr.foreign(memory) {
-		tr.faultf("memory is said to be of epoch %d, and holds of %s what was lost with another", applied.Token.Epoch, id)
+		tr.faultf("memory is said to be of epoch %d, and holds of %s what was lost with another",
+			applied.Token.Epoch, id)
 	}
 	for _, c := range tr.missing(memory, func(c shortline.Change) bool { return c.XID <= applied.Token.XID }) {
 		tr.faultf("memory lacks %+v, but its position is %+v", c, applied.Token)
@@ -207,7 +208,9 @@ func follow(t *testing.T, seed uint64, careless func(*database, *node)) (faults 
 	})
 }
 
-func followTroubled(t *testing.T, seed uint64, prepare func(*troubled) (lineage func() replication.Lineage)) (faults []string) {
+func followTroubled(
+	t *testing.T, seed uint64, prepare func(*troubled) (lineage func() replication.Lineage),
+) (faults []string) {
 	synctest.Test(t, func(t *testing.T) {
 		tr := &troubled{database: newDatabase(), node: &node{}, rng: rand.New(rand.NewPCG(seed, 7))}
 		if seed%2 == 0 {
@@ -220,7 +223,8 @@ func followTroubled(t *testing.T, seed uint64, prepare func(*troubled) (lineage 
 		}
 		tr.setBefore(tr.interfere)
 		life := time.Duration(tr.rng.IntN(8000)) * time.Millisecond
-		tr.feed = replication.NewFeed(tr.database, tr.node, replication.FeedConfig{Chunk: 1 + tr.rng.IntN(4), Lineage: lineage})
+		tr.feed = replication.NewFeed(tr.database, tr.node,
+			replication.FeedConfig{Chunk: 1 + tr.rng.IntN(4), Lineage: lineage})
 		ctx, stop := context.WithCancel(t.Context())
 		done := make(chan error, 1)
 		go func() { done <- tr.feed.Run(ctx) }()

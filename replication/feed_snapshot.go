@@ -26,7 +26,9 @@ func (f *Feed) snapshot(ctx context.Context) (*tail, error) {
 	if err != nil {
 		return nil, err
 	}
-	s, err := beginScan(ctx, scanConfig{source: f.source, chunk: f.cfg.Chunk, timeout: f.readTimeout(), lineage: f.cfg.Lineage, readers: f.cfg.Readers})
+	s, err := beginScan(ctx, scanConfig{
+		source: f.source, chunk: f.cfg.Chunk, timeout: f.readTimeout(), lineage: f.cfg.Lineage, readers: f.cfg.Readers,
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -91,7 +93,8 @@ func (f *Feed) fallBack(ctx context.Context) {
 	f.target.Install(view)
 	f.local.Store(&info)
 	f.advanceTo(info.Token, info.Token, info.At)
-	f.cfg.Log.Warn("the database cannot be read; the node answers from its local snapshot", "stores", info.Rows, "as_of", info.At,
+	f.cfg.Log.Warn("the database cannot be read; the node answers from its local snapshot", "stores", info.Rows,
+		"as_of", info.At,
 		"age_seconds", time.Since(info.At).Seconds())
 }
 
@@ -154,7 +157,9 @@ func beginScan(ctx context.Context, cfg scanConfig) (*scan, error) {
 
 // read hands over the rows and the keys, calls built, and sets the mark. Rows come in the order of their ids where there is
 // one reader; the calls never overlap.
-func (s *scan) read(ctx context.Context, load func([]Row) error, loadKeys func([]shortline.Key) error, built func()) error {
+func (s *scan) read(
+	ctx context.Context, load func([]Row) error, loadKeys func([]shortline.Key) error, built func(),
+) error {
 	splits, err := s.splits(ctx)
 	if err != nil {
 		return err

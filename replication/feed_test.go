@@ -103,7 +103,8 @@ func TestFeedSnapshotThenTail(t *testing.T) {
 		tx.commit()
 		db.setBefore(func(_ context.Context, read string) error {
 			if read == "keys" { // all rows have been read by now
-				db.begin().put("s00", "put meanwhile").remove("s01").queue("s02", 99).put("new", "born meanwhile").key("k", "second").commit()
+				db.begin().put("s00", "put meanwhile").remove("s01").queue("s02", 99).put("new", "born meanwhile").
+					key("k", "second").commit()
 			}
 			return nil
 		})
@@ -173,15 +174,18 @@ func TestFeedTellsOfClocks(t *testing.T) {
 		for _, c := range []struct {
 			ahead         time.Duration
 			differ, agree int // lines told so far
-		}{{900 * time.Millisecond, 0, 0}, {90 * time.Second, 1, 0}, {80 * time.Second, 1, 0}, {800 * time.Millisecond, 1, 0}, {0, 1, 1}, {-time.Hour, 1, 1}} {
+		}{{900 * time.Millisecond, 0, 0}, {90 * time.Second, 1, 0}, {80 * time.Second, 1, 0},
+			{800 * time.Millisecond, 1, 0}, {0, 1, 1}, {-time.Hour, 1, 1}} {
 			db.mu.Lock()
 			db.ahead = c.ahead
 			db.mu.Unlock()
 			if err := f.Wait(t.Context(), db.begin().put("s", "x").commit()); err != nil {
 				t.Fatal(err)
 			}
-			if differ, agree := strings.Count(text.String(), "is ahead of this node's"), strings.Count(text.String(), "agree again"); differ != c.differ || agree != c.agree {
-				t.Errorf("with a writer %v ahead the log has %d and %d lines, want %d and %d:\n%s", c.ahead, differ, agree, c.differ, c.agree, text.String())
+			if differ, agree := strings.Count(text.String(), "is ahead of this node's"),
+				strings.Count(text.String(), "agree again"); differ != c.differ || agree != c.agree {
+				t.Errorf("with a writer %v ahead the log has %d and %d lines, want %d and %d:\n%s",
+					c.ahead, differ, agree, c.differ, c.agree, text.String())
 			}
 		}
 	})
@@ -190,7 +194,8 @@ func TestFeedTellsOfClocks(t *testing.T) {
 func TestFeedOfAnEmptyDatabase(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := startFeed(t, newDatabase(), replication.FeedConfig{})
-		if a := f.Applied(); a == nil || a.Token != (replication.Token{Epoch: 1, XID: 1}) || a.Text != a.Token.String() || !a.At.Equal(time.Now()) {
+		if a := f.Applied(); a == nil || a.Token != (replication.Token{Epoch: 1, XID: 1}) ||
+			a.Text != a.Token.String() || !a.At.Equal(time.Now()) {
 			t.Errorf("Applied = %+v", a)
 		}
 		f.expect("s", "", -1)
@@ -364,13 +369,14 @@ func TestFeedLatestAsksThePrimary(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			db := newDatabase()
 			var f *feeding
-			f = startFeed(t, db, replication.FeedConfig{PrimaryHead: func(ctx context.Context) (replication.Head, error) {
-				if !own {
-					return db.Head(ctx)
-				}
-				a := f.Applied().Token
-				return replication.Head{Epoch: a.Epoch, XMax: a.XID + 1, LSN: a.LSN}, nil
-			}})
+			f = startFeed(t, db,
+				replication.FeedConfig{PrimaryHead: func(ctx context.Context) (replication.Head, error) {
+					if !own {
+						return db.Head(ctx)
+					}
+					a := f.Applied().Token
+					return replication.Head{Epoch: a.Epoch, XMax: a.XID + 1, LSN: a.LSN}, nil
+				}})
 			written := db.begin().put("s", "committed before").commit()
 			if err := f.Latest(t.Context(), time.Minute); err != nil {
 				t.Error(err)
@@ -397,11 +403,16 @@ func TestFeedJudge(t *testing.T) {
 			"applied":                  {f.Applied().Token, nil},
 			"written, not visible yet": {written, nil},
 			"the next transaction":     {replication.Token{Epoch: 2, XID: written.XID + 1}, replication.ErrTokenLost},
-			"shown by a standby, held back by the primary": {replication.Token{Epoch: 2, XID: written.XID + 1, LSN: written.LSN}, nil},
-			"past the primary's log":                       {replication.Token{Epoch: 2, XID: written.XID + 1, LSN: written.LSN + 1000}, replication.ErrTokenLost},
-			"an epoch that has not begun":                  {replication.Token{Epoch: 3, XID: 1}, replication.ErrTokenLost},
-			"a former epoch":                               {replication.Token{Epoch: 1, XID: 1}, nil},
-			"a former epoch, further than it is":           {replication.Token{Epoch: 1, XID: written.XID + 1}, replication.ErrTokenLost},
+			"shown by a standby, held back by the primary": {replication.Token{Epoch: 2, XID: written.XID + 1,
+				LSN: written.LSN}, nil},
+			"past the primary's log": {replication.Token{
+				Epoch: 2, XID: written.XID + 1, LSN: written.LSN + 1000,
+			}, replication.ErrTokenLost},
+			"an epoch that has not begun": {replication.Token{Epoch: 3, XID: 1},
+				replication.ErrTokenLost},
+			"a former epoch": {replication.Token{Epoch: 1, XID: 1}, nil},
+			"a former epoch, further than it is": {replication.Token{Epoch: 1, XID: written.XID + 1},
+				replication.ErrTokenLost},
 		} {
 			if err := f.Judge(t.Context(), c.token); !errors.Is(err, c.want) {
 				t.Errorf("%s: Judge = %v, want %v", name, err, c.want)
@@ -467,7 +478,8 @@ func TestFeedCoversWhatIsRead(t *testing.T) {
 				t.Errorf("%s: %d changes were not covered", name, n.short)
 			}
 			if n.feed.Covers() != n.feed.Applied() {
-				t.Errorf("%s: at rest the feed covers %v and has applied %v", name, n.feed.Covers().Token, n.feed.Applied().Token)
+				t.Errorf("%s: at rest the feed covers %v and has applied %v",
+					name, n.feed.Covers().Token, n.feed.Applied().Token)
 			}
 			stop()
 			if err := returned(t, done); err != nil {
@@ -867,7 +879,8 @@ func TestFeedAppliedAt(t *testing.T) {
 		holding.rollback()
 		f.poked()
 		if at := f.Applied().At; at.Before(began) || at.After(moved) {
-			t.Errorf("memory is said to be of %v; of two transactions, one was open from %v and one is since %v", at, began, moved)
+			t.Errorf("memory is said to be of %v; of two transactions, one was open from %v and one is since %v",
+				at, began, moved)
 		}
 		f.expect("s", "kept back", -1)
 		later.commit()
@@ -881,7 +894,8 @@ func TestFeedAppliedAt(t *testing.T) {
 func TestFeedLagBeforeTheFirstSnapshot(t *testing.T) {
 	registry := prometheus.NewRegistry()
 	f := replication.NewFeed(newDatabase(), &node{}, replication.FeedConfig{Registerer: registry})
-	if lag := gathered(t, registry, "shortline_feed_lag_seconds"); lag != -1 || f.Applied() != nil || f.Failure() != "" {
+	if lag := gathered(t, registry, "shortline_feed_lag_seconds"); lag != -1 || f.Applied() != nil ||
+		f.Failure() != "" {
 		t.Errorf("a feed that has not run: lag %v, Applied %+v, Failure %q", lag, f.Applied(), f.Failure())
 	}
 }

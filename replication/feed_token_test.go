@@ -20,7 +20,9 @@ func (db *database) Wrote(ctx context.Context, epoch, xid uint64) (bool, error) 
 	}
 	db.mu.Lock()
 	defer db.mu.Unlock()
-	return slices.ContainsFunc(db.changes, func(c shortline.Change) bool { return c.Epoch == epoch && c.XID == xid }), nil
+	return slices.ContainsFunc(db.changes, func(c shortline.Change) bool {
+		return c.Epoch == epoch && c.XID == xid
+	}), nil
 }
 
 // A token of a former epoch is lost only if its log position is past the fork and its change row is not there, also where the
@@ -63,7 +65,8 @@ func TestTokensAcrossAFork(t *testing.T) {
 			{"lost, its number given out again", lost, forkOf, replication.ErrTokenLost},
 			{"of the new epoch", again, forkOf, nil},
 			{"kept, where the fork is not known", kept, func(uint64) (uint64, bool) { return 0, false }, nil},
-			{"lost, where the fork is not known", lost, func(uint64) (uint64, bool) { return 0, false }, replication.ErrTokenLost},
+			{"lost, where the fork is not known", lost, func(uint64) (uint64, bool) { return 0, false },
+				replication.ErrTokenLost},
 			{"mutant: nobody looks for forks", lost, nil, nil},
 		} {
 			g := startFeed(t, db, replication.FeedConfig{Lineage: db.Lineage, ForkOf: c.fork})
@@ -81,14 +84,17 @@ func TestReadTokensOutliveAFork(t *testing.T) {
 		of   func(*replication.Applied) replication.Token
 		want error
 	}{
-		"what it shows":         {func(a *replication.Applied) replication.Token { return a.Shows }, nil},
-		"mutant: how far it is": {func(a *replication.Applied) replication.Token { return a.Token }, replication.ErrTokenLost},
+		"what it shows": {func(a *replication.Applied) replication.Token { return a.Shows }, nil},
+		"mutant: how far it is": {func(a *replication.Applied) replication.Token { return a.Token },
+			replication.ErrTokenLost},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			db := newDatabase()
 			db.setLineage(replication.Lineage{Epoch: 1})
 			forks := replication.Forks{{Epoch: 1}}
-			cfg := replication.FeedConfig{Lineage: db.Lineage, ForkOf: func(epoch uint64) (uint64, bool) { return forks.ForkOf(epoch) }}
+			cfg := replication.FeedConfig{Lineage: db.Lineage, ForkOf: func(epoch uint64) (uint64, bool) {
+				return forks.ForkOf(epoch)
+			}}
 			f := startFeed(t, db, cfg)
 			db.begin().put("s", "shown").commit()
 			f.Poke()
@@ -177,7 +183,8 @@ func TestForks(t *testing.T) {
 	for epoch, want := range map[uint64]struct {
 		lsn   uint64
 		known bool
-	}{0: {30, false}, 1: {30, true}, 2: {30, true}, 3: {replication.NoFork, true}, 4: {replication.NoFork, true}, 5: {replication.NoFork, true}} {
+	}{0: {30, false}, 1: {30, true}, 2: {30, true}, 3: {replication.NoFork, true}, 4: {replication.NoFork, true},
+		5: {replication.NoFork, true}} {
 		if lsn, known := forks.ForkOf(epoch); lsn != want.lsn || known != want.known {
 			t.Errorf("epoch %d: %d, %v, want %+v", epoch, lsn, known, want)
 		}

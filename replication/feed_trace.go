@@ -61,7 +61,8 @@ func (w *tracedWaits) applying(ctx context.Context, changes []shortline.Change) 
 	w.mu.Unlock()
 	_, s := span.Join(ctx, "apply changes", trace.SpanKindConsumer, waiting)
 	if s.IsRecording() {
-		s.SetAttributes(attribute.Int("shortline.changes", len(changes)), attribute.Int64("shortline.xid", int64(last.XID)))
+		s.SetAttributes(attribute.Int("shortline.changes", len(changes)),
+			attribute.Int64("shortline.xid", int64(last.XID)))
 	}
 	return func() { s.End() }
 }

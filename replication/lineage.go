@@ -97,9 +97,11 @@ func (h *history) judge(head Head, l *Lineage) (verdict, string) {
 	case head.Epoch < h.epoch:
 		return verdictResync, fmt.Sprintf("the database went back from epoch %d to epoch %d", h.epoch, head.Epoch)
 	case head.XMax < h.horizon:
-		return verdictResync, fmt.Sprintf("the database went back from transaction %d to before %d", h.horizon-1, head.XMax)
+		return verdictResync, fmt.Sprintf("the database went back from transaction %d to before %d",
+			h.horizon-1, head.XMax)
 	case head.Epoch == h.epoch && head.LSN < h.lsn && !same:
-		return verdictResync, fmt.Sprintf("the database went back from log position %d to %d in epoch %d", h.lsn, head.LSN, h.epoch)
+		return verdictResync, fmt.Sprintf("the database went back from log position %d to %d in epoch %d",
+			h.lsn, head.LSN, h.epoch)
 	}
 	if h.forks && l != nil {
 		reason := h.adopt(*l)
@@ -112,7 +114,8 @@ func (h *history) judge(head Head, l *Lineage) (verdict, string) {
 		}
 		switch {
 		case head.Epoch > h.known:
-			return verdictWait, fmt.Sprintf("the database is in epoch %d, of which is not known yet where it began", head.Epoch)
+			return verdictWait, fmt.Sprintf("the database is in epoch %d, of which is not known yet where it began",
+				head.Epoch)
 		case l.excludes(head.Epoch, head.LSN):
 			return verdictLost, lostReason(head, *l)
 		}
@@ -145,6 +148,7 @@ func (h *history) adopt(l Lineage) (reason string) {
 func (h history) same(o history) bool { return h.epoch == o.epoch && h.known == o.known }
 
 func lostReason(head Head, l Lineage) string {
-	return fmt.Sprintf("the database is at log position %d of epoch %d, and epoch %d forked at %d; it has to be rewound or to catch up",
+	return fmt.Sprintf("the database is at log position %d of epoch %d, and epoch %d forked at %d; "+
+		"it has to be rewound or to catch up",
 		head.LSN, head.Epoch, l.Epoch, l.Fork)
 }

@@ -20,7 +20,8 @@ func TestLineageBegin(t *testing.T) {
 	} {
 		h, v, reason := beginHistory(c.head, c.lineage)
 		if v != c.want || h.known != c.known || (reason != "") != (v != verdictFollow) {
-			t.Errorf("%s: verdict %d, known %d, %q; want verdict %d, known %d", name, v, h.known, reason, c.want, c.known)
+			t.Errorf("%s: verdict %d, known %d, %q; want verdict %d, known %d",
+				name, v, h.known, reason, c.want, c.known)
 		}
 	}
 }

@@ -121,7 +121,9 @@ func SaveSnapshot(ctx context.Context, source Source, path string, cfg SaveConfi
 		asOf = cfg.AsOf()
 	}
 	err := replaceFile(path, func(w io.Writer) error {
-		s, err := beginScan(ctx, scanConfig{source: source, chunk: cfg.Chunk, timeout: cfg.ReadTimeout, lineage: cfg.Lineage, gentle: cfg.Gentle})
+		s, err := beginScan(ctx, scanConfig{
+			source: source, chunk: cfg.Chunk, timeout: cfg.ReadTimeout, lineage: cfg.Lineage, gentle: cfg.Gentle,
+		})
 		if err != nil {
 			return err
 		}
@@ -148,7 +150,8 @@ func saveScan(ctx context.Context, to io.Writer, s *scan, deployment string) (Sn
 	}
 	defer w.close()
 	t := info.Token
-	err = w.add(blockInfo, fileInfo{Deployment: deployment, Epoch: t.Epoch, XID: t.XID, LSN: t.LSN, At: info.At.UTC(), Known: info.Known})
+	err = w.add(blockInfo,
+		fileInfo{Deployment: deployment, Epoch: t.Epoch, XID: t.XID, LSN: t.LSN, At: info.At.UTC(), Known: info.Known})
 	if err != nil {
 		return info, err
 	}
@@ -204,7 +207,8 @@ type blockWriter struct {
 }
 
 func newBlockWriter(to io.Writer) (*blockWriter, error) {
-	pack, err := zstd.NewWriter(nil, zstd.WithEncoderConcurrency(1), zstd.WithWindowSize(blockBytes), zstd.WithLowerEncoderMem(true))
+	pack, err := zstd.NewWriter(nil, zstd.WithEncoderConcurrency(1), zstd.WithWindowSize(blockBytes),
+		zstd.WithLowerEncoderMem(true))
 	if err != nil {
 		return nil, fmt.Errorf("set up compression: %w", err)
 	}

@@ -73,7 +73,8 @@ func FuzzReadSnapshot(f *testing.F) {
 		switch {
 		case err == nil && (info.Rows != s.rows || info.Keys != s.keys || info.Deployment != "here"):
 			t.Errorf("%+v was read, and %d rows and %d keys loaded", info, s.rows, s.keys)
-		case err != nil && !errors.Is(err, ErrSnapshotDamaged) && !errors.Is(err, ErrSnapshotVersion) && !errors.Is(err, ErrSnapshotForeign):
+		case err != nil && !errors.Is(err, ErrSnapshotDamaged) && !errors.Is(err, ErrSnapshotVersion) &&
+			!errors.Is(err, ErrSnapshotForeign):
 			t.Errorf("an error of no kind: %v", err)
 		}
 	})

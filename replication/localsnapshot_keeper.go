@@ -40,10 +40,13 @@ func NewSnapshotKeeper(source Source, cfg SnapshotKeeperConfig) *SnapshotKeeper 
 	cfg.StopTimeout = cmp.Or(cfg.StopTimeout, 10*time.Second)
 	cfg.Log = cmp.Or(cfg.Log, slog.New(slog.DiscardHandler))
 	k := &SnapshotKeeper{cfg: cfg, source: source,
-		failed: prometheus.NewCounter(prometheus.CounterOpts{Name: "shortline_local_snapshot_failures_total", Help: "Local snapshots that could not be saved."})}
+		failed: prometheus.NewCounter(prometheus.CounterOpts{
+			Name: "shortline_local_snapshot_failures_total", Help: "Local snapshots that could not be saved.",
+		})}
 	if cfg.Registerer != nil {
 		cfg.Registerer.MustRegister(k.failed, prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-			Name: "shortline_local_snapshot_saved_timestamp_seconds", Help: "When the local snapshot was last saved; 0: not since the start."},
+			Name: "shortline_local_snapshot_saved_timestamp_seconds",
+			Help: "When the local snapshot was last saved; 0: not since the start."},
 			func() float64 { return float64(k.saved.Load()) / 1000 }))
 	}
 	return k

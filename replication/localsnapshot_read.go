@@ -98,10 +98,12 @@ func newBlockReader(r io.Reader) (*blockReader, error) {
 	case !ok:
 		return nil, damaged("it does not begin as one")
 	case version[0] != fileVersion:
-		return nil, fmt.Errorf("%w: its format is %d, this program's is %d", ErrSnapshotVersion, version[0], fileVersion)
+		return nil, fmt.Errorf("%w: its format is %d, this program's is %d",
+			ErrSnapshotVersion, version[0], fileVersion)
 	}
 	var err error
-	b.unpack, err = zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxMemory(maxBlockBytes), zstd.WithDecodeAllCapLimit(true))
+	b.unpack, err = zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxMemory(maxBlockBytes),
+		zstd.WithDecodeAllCapLimit(true))
 	if err != nil {
 		return nil, fmt.Errorf("set up decompression: %w", err)
 	}
@@ -175,7 +177,9 @@ func (s *snapshotReader) begin(blocks *blockReader, deployment string) error {
 	if f.Deployment != deployment {
 		return fmt.Errorf("%w: of %q, not of %q", ErrSnapshotForeign, f.Deployment, deployment)
 	}
-	s.info = SnapshotInfo{Deployment: f.Deployment, Token: Token{Epoch: f.Epoch, XID: f.XID, LSN: f.LSN}, At: f.At, Known: f.Known}
+	s.info = SnapshotInfo{
+		Deployment: f.Deployment, Token: Token{Epoch: f.Epoch, XID: f.XID, LSN: f.LSN}, At: f.At, Known: f.Known,
+	}
 	return nil
 }
 
@@ -225,11 +229,15 @@ func (s *snapshotReader) row(line []byte) (row Row, err error) {
 	if err := json.Unmarshal(line, &f); err != nil {
 		return row, damaged("a row: %v", err)
 	}
-	row = Row{Store: shortline.Store{ID: f.ID}, Rev: f.Rev, Deleted: f.Store == nil, QueueRev: f.QueueRev, Notes: f.Notes}
+	row = Row{
+		Store: shortline.Store{ID: f.ID}, Rev: f.Rev, Deleted: f.Store == nil, QueueRev: f.QueueRev, Notes: f.Notes,
+	}
 	if f.Store != nil {
 		row.Store = *f.Store
 		if q := f.Queue; q != nil {
-			row.Queue = &shortline.Queue{Length: q.Length, UpdatedAt: time.UnixMilli(q.At).UTC(), Rev: q.Rev, LearnedS: q.LearnedS}
+			row.Queue = &shortline.Queue{
+				Length: q.Length, UpdatedAt: time.UnixMilli(q.At).UTC(), Rev: q.Rev, LearnedS: q.LearnedS,
+			}
 		}
 	}
 	if row.Store.ID <= s.last {

@@ -49,9 +49,11 @@ func fullLibrary(n int) *library {
 	at := time.UnixMilli(1_700_000_000_123).UTC()
 	for i := range n {
 		id := shortline.StoreID(fmt.Sprintf("s%06d", i))
-		row := replication.Row{Rev: uint64(i + 1), Store: shortline.Store{ID: id, Name: "Größe \"M\" & <Söhne>\u2028", Brand: "B", Lat: 52.5 + float64(i)/1e7, Lng: -13.4,
-			Address: &shortline.Address{Street: "1 Main St", City: "Springfield"}, Timezone: "Europe/Berlin", Hours: "Mo-Fr 09:00-17:00",
-			Tags: []string{"a", "b"}, Phone: "+1", ServiceS: 42.5}}
+		row := replication.Row{Rev: uint64(i + 1), Store: shortline.Store{ID: id, Name: "Größe \"M\" & <Söhne>\u2028",
+			Brand: "B", Lat: 52.5 + float64(i)/1e7, Lng: -13.4,
+			Address: &shortline.Address{Street: "1 Main St", City: "Springfield"}, Timezone: "Europe/Berlin",
+			Hours: "Mo-Fr 09:00-17:00",
+			Tags:  []string{"a", "b"}, Phone: "+1", ServiceS: 42.5}}
 		switch i % 4 {
 		case 0:
 			row.Queue, row.QueueRev = &shortline.Queue{Length: i, UpdatedAt: at, Rev: uint64(i + 5)}, uint64(i+5)
@@ -61,14 +63,17 @@ func fullLibrary(n int) *library {
 			row.Store, row.Deleted, row.QueueRev = shortline.Store{ID: id}, true, 3
 		}
 		if i%3 == 0 { // tombstones too
-			row.Notes = &shortline.LineNotes{Usual: []byte{1, 0, 255}, UsualAt: at, ClosedUntil: at.Add(time.Hour), ClosedAt: at, WaitS: 90, WaitRev: uint64(i + 5)}
+			row.Notes = &shortline.LineNotes{Usual: []byte{1, 0, 255}, UsualAt: at, ClosedUntil: at.Add(time.Hour),
+				ClosedAt: at, WaitS: 90, WaitRev: uint64(i + 5)}
 		}
 		s.rows = append(s.rows, row)
 	}
 	revoked := at.Add(time.Hour)
 	s.keys = []shortline.Key{
-		{ID: "k1", Name: "one", Scopes: []shortline.Scope{shortline.ScopeAdmin}, Hash: [32]byte{1, 2, 3}, CreatedAt: at, Rev: 4},
-		{ID: "k2", Name: "two", Scopes: []shortline.Scope{shortline.ScopeQueueWrite}, Stores: []shortline.StoreID{"s1"}, Hash: [32]byte{9}, CreatedAt: at, RevokedAt: &revoked, Rev: 5},
+		{ID: "k1", Name: "one", Scopes: []shortline.Scope{shortline.ScopeAdmin}, Hash: [32]byte{1, 2, 3},
+			CreatedAt: at, Rev: 4},
+		{ID: "k2", Name: "two", Scopes: []shortline.Scope{shortline.ScopeQueueWrite}, Stores: []shortline.StoreID{"s1"},
+			Hash: [32]byte{9}, CreatedAt: at, RevokedAt: &revoked, Rev: 5},
 	}
 	return s
 }
@@ -91,7 +96,9 @@ func TestSnapshotFileRoundTrip(t *testing.T) {
 			t.Errorf("the file is of %v, saved from %v on at %v", info.At, before, saved.At)
 		}
 		saved.At, info.At = time.Time{}, time.Time{}
-		want := replication.SnapshotInfo{Deployment: "here", Token: replication.Token{Epoch: 3, XID: 999, LSN: 77777}, LSN: 77777, Rows: n, Keys: 2}
+		want := replication.SnapshotInfo{
+			Deployment: "here", Token: replication.Token{Epoch: 3, XID: 999, LSN: 77777}, LSN: 77777, Rows: n, Keys: 2,
+		}
 		if saved != want || info != want {
 			t.Errorf("saved %+v and read %+v, want %+v", saved, info, want)
 		}
@@ -114,7 +121,8 @@ func TestSnapshotFileRoundTrip(t *testing.T) {
 // Whatever happens to a file, it is read as it was written or not at all.
 func TestSnapshotFileDamaged(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "snapshot")
-	if _, err := replication.SaveSnapshot(t.Context(), fullLibrary(10), path, replication.SaveConfig{Deployment: "here"}); err != nil {
+	if _, err := replication.SaveSnapshot(t.Context(), fullLibrary(10), path,
+		replication.SaveConfig{Deployment: "here"}); err != nil {
 		t.Fatal(err)
 	}
 	whole, err := os.ReadFile(path)
@@ -134,7 +142,8 @@ func TestSnapshotFileDamaged(t *testing.T) {
 		}
 		flipped := bytes.Clone(whole)
 		flipped[i] ^= 0x10
-		if err := read(flipped); !errors.Is(err, replication.ErrSnapshotDamaged) && !errors.Is(err, replication.ErrSnapshotVersion) {
+		if err := read(flipped); !errors.Is(err, replication.ErrSnapshotDamaged) &&
+			!errors.Is(err, replication.ErrSnapshotVersion) {
 			t.Fatalf("a bit flipped at %d of %d: %v", i, len(whole), err)
 		}
 	}
@@ -147,7 +156,8 @@ func TestSnapshotFileDamaged(t *testing.T) {
 		t.Errorf("of a newer version: %v", err)
 	}
 	_, err = replication.FileFallback(path, "there")(t.Context(), &library{})
-	if !errors.Is(err, replication.ErrSnapshotForeign) || !strings.Contains(err.Error(), path) || strings.Contains(err.Error(), "\n") {
+	if !errors.Is(err, replication.ErrSnapshotForeign) || !strings.Contains(err.Error(), path) ||
+		strings.Contains(err.Error(), "\n") {
 		t.Errorf("of another deployment: %v", err)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
@@ -207,7 +217,8 @@ func TestFeedStartsFromTheLocalSnapshot(t *testing.T) {
 	for _, hang := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
 			db := newDatabase()
-			inFile := db.begin().put("s", "in the file").put("d", "in the file").queue("s", 3).key("k", "in the file").commit()
+			inFile := db.begin().put("s", "in the file").put("d", "in the file").queue("s", 3).key("k", "in the file").
+				commit()
 			path := filepath.Join(t.TempDir(), "snapshot")
 			saved, err := replication.SaveSnapshot(t.Context(), db, path, replication.SaveConfig{Deployment: "here"})
 			if err != nil {
@@ -217,7 +228,8 @@ func TestFeedStartsFromTheLocalSnapshot(t *testing.T) {
 			time.Sleep(time.Hour)
 			db.down(hang)
 			registry := prometheus.NewRegistry()
-			f := startFeed(t, db, replication.FeedConfig{Fallback: replication.FileFallback(path, "here"), Registerer: registry})
+			f := startFeed(t, db,
+				replication.FeedConfig{Fallback: replication.FileFallback(path, "here"), Registerer: registry})
 			time.Sleep(4 * time.Second)
 			synctest.Wait()
 			if f.Applied() != nil {
@@ -230,7 +242,8 @@ func TestFeedStartsFromTheLocalSnapshot(t *testing.T) {
 			if !a.At.Equal(saved.At) || !a.Satisfies(inFile) || a.Satisfies(newer) {
 				t.Errorf("Applied = %+v, the file is %+v", a, saved)
 			}
-			if reason := f.Failure(); !strings.Contains(reason, "local snapshot of "+saved.At.UTC().Format(time.RFC3339)) {
+			if reason := f.Failure(); !strings.Contains(reason,
+				"local snapshot of "+saved.At.UTC().Format(time.RFC3339)) {
 				t.Errorf("Failure = %q", reason)
 			}
 			if age := gathered(t, registry, "shortline_feed_lag_seconds"); age < 3600 {
@@ -250,7 +263,8 @@ func TestFeedStartsFromTheLocalSnapshot(t *testing.T) {
 			f.expect("s", "newer", 3)
 			f.expect("d", "", -1)
 			if n := gathered(t, registry, "shortline_feed_local_snapshot"); n != 0 || f.Failure() != "" {
-				t.Errorf("shortline_feed_local_snapshot = %v, Failure %q after the database has answered", n, f.Failure())
+				t.Errorf("shortline_feed_local_snapshot = %v, Failure %q after the database has answered",
+					n, f.Failure())
 			}
 		})
 	}
@@ -284,22 +298,28 @@ func TestFeedFallsBackFromASnapshotWithoutChanges(t *testing.T) {
 // What cannot be trusted is not served, and the node waits for the database as if there were no file.
 func TestFeedRefusesALocalSnapshot(t *testing.T) {
 	for name, spoil := range map[string]func(t *testing.T, path string, db *database){
-		"missing":              func(t *testing.T, path string, _ *database) { must(t, os.Remove(path)) },
-		"cut off":              func(t *testing.T, path string, _ *database) { must(t, os.Truncate(path, 100)) },
-		"of what was lost":     func(_ *testing.T, _ string, db *database) { db.setLineage(replication.Lineage{Epoch: 2, Fork: 5}) },
-		"older than two forks": func(_ *testing.T, _ string, db *database) { db.setLineage(replication.Lineage{Epoch: 3, Fork: 500}) },
+		"missing": func(t *testing.T, path string, _ *database) { must(t, os.Remove(path)) },
+		"cut off": func(t *testing.T, path string, _ *database) { must(t, os.Truncate(path, 100)) },
+		"of what was lost": func(_ *testing.T, _ string, db *database) {
+			db.setLineage(replication.Lineage{Epoch: 2, Fork: 5})
+		},
+		"older than two forks": func(_ *testing.T, _ string, db *database) {
+			db.setLineage(replication.Lineage{Epoch: 3, Fork: 500})
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				db := newDatabase()
 				token := db.begin().put("s", "in the file").commit()
 				path := filepath.Join(t.TempDir(), "snapshot")
-				if _, err := replication.SaveSnapshot(t.Context(), db, path, replication.SaveConfig{Lineage: db.Lineage}); err != nil {
+				if _, err := replication.SaveSnapshot(t.Context(), db, path,
+					replication.SaveConfig{Lineage: db.Lineage}); err != nil {
 					t.Fatal(err)
 				}
 				spoil(t, path, db)
 				db.down(false)
-				f := startFeed(t, db, replication.FeedConfig{Lineage: db.Lineage, Fallback: replication.FileFallback(path, "")})
+				f := startFeed(t, db,
+					replication.FeedConfig{Lineage: db.Lineage, Fallback: replication.FileFallback(path, "")})
 				time.Sleep(time.Minute)
 				synctest.Wait()
 				if f.Applied() != nil || f.node.inService() != nil || strings.Contains(f.Failure(), "running from") {

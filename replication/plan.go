@@ -106,7 +106,9 @@ type PlanChange struct {
 // OneField tells whether exactly one field of an item is set.
 func (it *Item) OneField() bool {
 	n := 0
-	for _, set := range [...]bool{it.Queue != nil, it.Put != nil, it.Delete != "", it.Key != nil, it.Use != nil, it.Usual != nil} {
+	for _, set := range [...]bool{
+		it.Queue != nil, it.Put != nil, it.Delete != "", it.Key != nil, it.Use != nil, it.Usual != nil,
+	} {
 		if set {
 			n++
 		}
@@ -236,7 +238,9 @@ func (b *Plan) lineChange(id shortline.StoreID) *PlanChange {
 		}
 		at = len(b.Changes)
 		b.queueSet[id] = at
-		b.Changes = append(b.Changes, PlanChange{Kind: shortline.QueueSet, Subject: string(id), Queue: shortline.Queue{UpdatedAt: time.Unix(0, 0).UTC()}})
+		b.Changes = append(b.Changes, PlanChange{
+			Kind: shortline.QueueSet, Subject: string(id), Queue: shortline.Queue{UpdatedAt: time.Unix(0, 0).UTC()},
+		})
 	}
 	return &b.Changes[at]
 }
@@ -322,7 +326,8 @@ func (b *Plan) delete(id shortline.StoreID) ItemResult {
 		s.QueueGone, s.QueueDirty = true, true
 	}
 	delete(b.queueSet, id)
-	b.Changes = append(b.Changes, PlanChange{Kind: shortline.StoreDeleted, Rev: s.Rev, Subject: string(id), QueueRev: s.Queue.Rev})
+	b.Changes = append(b.Changes,
+		PlanChange{Kind: shortline.StoreDeleted, Rev: s.Rev, Subject: string(id), QueueRev: s.Queue.Rev})
 	b.open(s)
 	return ItemResult{Status: StatusDeleted, Rev: s.Rev}
 }
@@ -381,6 +386,7 @@ func (b *Plan) setKey(row *PlanKey, k *shortline.Key) (ItemResult, error) {
 	}
 	row.Rev++
 	row.Body, row.Dirty = string(body), true
-	b.Changes = append(b.Changes, PlanChange{Kind: shortline.KeyPut, Rev: row.Rev, Subject: string(k.ID), Hash: row.Hash, Body: row.Body})
+	b.Changes = append(b.Changes,
+		PlanChange{Kind: shortline.KeyPut, Rev: row.Rev, Subject: string(k.ID), Hash: row.Hash, Body: row.Body})
 	return ItemResult{Status: StatusUpdated, Rev: row.Rev}, nil
 }

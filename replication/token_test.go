@@ -19,7 +19,9 @@ func randomToken(rng *rand.Rand) replication.Token {
 }
 
 func TestTokenRoundTrip(t *testing.T) {
-	tokens := []replication.Token{{}, {Epoch: 1, XID: 1}, {Epoch: math.MaxUint64, XID: math.MaxUint64, LSN: math.MaxUint64}}
+	tokens := []replication.Token{
+		{}, {Epoch: 1, XID: 1}, {Epoch: math.MaxUint64, XID: math.MaxUint64, LSN: math.MaxUint64},
+	}
 	rng := rand.New(rand.NewPCG(1, 2))
 	for range 10_000 {
 		tokens = append(tokens, randomToken(rng))
@@ -60,7 +62,8 @@ func TestParseTokenRefuses(t *testing.T) {
 		"very long":                     strings.Repeat("A", 1<<20),
 	} {
 		t.Run(name, func(t *testing.T) {
-			if got, err := replication.ParseToken(text); !errors.Is(err, replication.ErrBadToken) || got != (replication.Token{}) {
+			if got, err := replication.ParseToken(text); !errors.Is(err, replication.ErrBadToken) ||
+				got != (replication.Token{}) {
 				t.Errorf("ParseToken = %+v, %v; want nothing and ErrBadToken", got, err)
 			}
 		})
@@ -97,7 +100,8 @@ func FuzzParseToken(f *testing.F) {
 
 func TestTokenOrder(t *testing.T) {
 	ascending := []replication.Token{
-		{}, {XID: 1}, {XID: math.MaxUint64}, {Epoch: 1}, {Epoch: 1, XID: 5}, {Epoch: 1, XID: 6}, {Epoch: 2, XID: 1}, {Epoch: math.MaxUint64},
+		{}, {XID: 1}, {XID: math.MaxUint64}, {Epoch: 1}, {Epoch: 1, XID: 5}, {Epoch: 1, XID: 6}, {Epoch: 2, XID: 1},
+		{Epoch: math.MaxUint64},
 	}
 	for i, a := range ascending {
 		for j, b := range ascending {
@@ -122,7 +126,8 @@ func TestTokenOrderIsStrict(t *testing.T) {
 		a := replication.Token{Epoch: rng.Uint64N(3), XID: rng.Uint64N(3)}
 		b := replication.Token{Epoch: rng.Uint64N(3), XID: rng.Uint64N(3)}
 		c := replication.Token{Epoch: rng.Uint64N(3), XID: rng.Uint64N(3)}
-		if a.Less(a) || a.Less(b) && b.Less(a) || !a.Less(b) && !b.Less(a) && a != b || a.Less(b) && b.Less(c) && !a.Less(c) {
+		if a.Less(a) || a.Less(b) && b.Less(a) || !a.Less(b) && !b.Less(a) && a != b ||
+			a.Less(b) && b.Less(c) && !a.Less(c) {
 			t.Fatalf("%+v, %+v and %+v are in no strict order", a, b, c)
 		}
 		if m := replication.Max(a, b); m.Less(a) || m.Less(b) || m != a && m != b {

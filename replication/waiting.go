@@ -47,7 +47,8 @@ type batch struct {
 }
 
 func newWaiting(maxItems, maxWaiting, maxFlying int, linger time.Duration) *waiting {
-	return &waiting{maxItems: maxItems, maxWaiting: maxWaiting, maxFlying: maxFlying, linger: linger, seed: maphash.MakeSeed(),
+	return &waiting{maxItems: maxItems, maxWaiting: maxWaiting, maxFlying: maxFlying, linger: linger,
+		seed: maphash.MakeSeed(),
 		wake: make(chan struct{}, 1), busy: map[uint64]struct{}{}}
 }
 

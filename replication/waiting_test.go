@@ -29,7 +29,8 @@ func TestBatcherTransactionThatHangsHoldsUpItsStoresOnly(t *testing.T) {
 			return works
 		}
 		b := startBatcher(t, store, replication.BatcherConfig{InFlight: 3, CommitTimeout: time.Minute})
-		hung := []<-chan answer{b.submit(t.Context(), numbered(1, "x", "y")), b.submit(t.Context(), numbered(2, "x")), b.submit(t.Context(), numbered(3, "y"))}
+		hung := []<-chan answer{b.submit(t.Context(), numbered(1, "x", "y")), b.submit(t.Context(), numbered(2, "x")),
+			b.submit(t.Context(), numbered(3, "y"))}
 		start := time.Now()
 		for i := range 10 {
 			for j, id := range []string{"a", "b"} {
@@ -83,10 +84,12 @@ func TestBatcherWaitsForCompanyOnlyBesideOthers(t *testing.T) {
 		begun("beside two, after 4 ms", "a", "b c", "d")
 		b.submit(t.Context(), write("e"))
 		b.submit(t.Context(), writeOf("full", 9))
-		begun("with enough for a full one", "a", "b c", "d", "e full-0 full-1 full-2 full-3 full-4 full-5 full-6 full-7 full-8")
+		begun("with enough for a full one", "a", "b c",
+			"d", "e full-0 full-1 full-2 full-3 full-4 full-5 full-6 full-7 full-8")
 		b.submit(t.Context(), write("f"))
 		time.Sleep(time.Second)
-		begun("with as many as may be", "a", "b c", "d", "e full-0 full-1 full-2 full-3 full-4 full-5 full-6 full-7 full-8")
+		begun("with as many as may be", "a", "b c",
+			"d", "e full-0 full-1 full-2 full-3 full-4 full-5 full-6 full-7 full-8")
 		close(store.gate)
 		synctest.Wait()
 		if times := store.times(); times["a"] != 2 || times["f"] != 1 {
@@ -187,9 +190,11 @@ func TestBatcherWithdrawalMakesRoom(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				store := &ledger{gate: make(chan struct{})}
 				registry := prometheus.NewRegistry()
-				b := startBatcher(t, store, replication.BatcherConfig{InFlight: inFlight, MaxWaiting: 6, Registerer: registry})
+				b := startBatcher(t, store,
+					replication.BatcherConfig{InFlight: inFlight, MaxWaiting: 6, Registerer: registry})
 				const one, other = "a", "b"
-				accepted := []<-chan answer{b.submit(t.Context(), write(one)), b.submit(t.Context(), write(one)), b.submit(t.Context(), write(other))}
+				accepted := []<-chan answer{b.submit(t.Context(), write(one)), b.submit(t.Context(), write(one)),
+					b.submit(t.Context(), write(other))}
 				time.Sleep(time.Second)
 				if inFlight > 1 { // the first of each store is under way
 					accepted = append(accepted, b.submit(t.Context(), write(other)))
@@ -204,12 +209,14 @@ func TestBatcherWithdrawalMakesRoom(t *testing.T) {
 				}
 				waiting(6)
 				for _, id := range []string{one, other} {
-					if a := returned(t, b.submit(t.Context(), write(id))); !errors.Is(a.err, replication.ErrOverloaded) {
+					if a := returned(t, b.submit(t.Context(), write(id))); !errors.Is(a.err,
+						replication.ErrOverloaded) {
 						t.Errorf("a write past the bound: %v", a.err)
 					}
 				}
 				cancel()
-				if a := returned(t, leaves); !errors.Is(a.err, context.Canceled) || errors.Is(a.err, replication.ErrOutcomeUnknown) {
+				if a := returned(t, leaves); !errors.Is(a.err, context.Canceled) ||
+					errors.Is(a.err, replication.ErrOutcomeUnknown) {
 					t.Errorf("a writer that gave up while it waited got %v", a.err)
 				}
 				waiting(2)
@@ -285,12 +292,13 @@ func TestBatcherShutdownWithSeveralInFlight(t *testing.T) {
 func TestBatcherCommittedThatBlocks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		hold, calls := make(chan struct{}), make(chan replication.Token, 10)
-		b := startBatcher(t, &ledger{}, replication.BatcherConfig{InFlight: 2, Committed: func(token replication.Token) {
-			calls <- token
-			if token.XID == 1 {
-				<-hold
-			}
-		}})
+		b := startBatcher(t, &ledger{},
+			replication.BatcherConfig{InFlight: 2, Committed: func(token replication.Token) {
+				calls <- token
+				if token.XID == 1 {
+					<-hold
+				}
+			}})
 		held, behind := b.submit(t.Context(), write("a")), b.submit(t.Context(), write("a"))
 		a, _, err := b.Submit(t.Context(), write("b"))
 		if err != nil || len(a.Items) != 1 || len(calls) != 2 {
@@ -337,7 +345,8 @@ func TestBatcherCauseForThoseNotTriedAgain(t *testing.T) {
 				}
 				for i, want := range []error{errPoison, c.one, c.rest, c.rest} {
 					a := <-answers[i]
-					if !errors.Is(a.err, want) || errors.Is(a.err, replication.ErrOutcomeUnknown) != (want == replication.ErrOutcomeUnknown) {
+					if !errors.Is(a.err, want) ||
+						errors.Is(a.err, replication.ErrOutcomeUnknown) != (want == replication.ErrOutcomeUnknown) {
 						t.Errorf("write %d got %v, want %v", i+1, a.err, want)
 					}
 				}
@@ -379,19 +388,24 @@ type cluster struct {
 }
 
 func newCluster(t *testing.T) *cluster {
-	return &cluster{t: t, fault: func([]string) fault { return works }, takes: func() time.Duration { return 20 * time.Millisecond },
+	return &cluster{t: t, fault: func([]string) fault { return works }, takes: func() time.Duration {
+		return 20 * time.Millisecond
+	},
 		busy: map[string]bool{}, log: map[string][]int{}}
 }
 
 // numbered makes a write to the stores that is known by n.
 func numbered(n int, stores ...string) (w replication.Write) {
 	for _, id := range stores {
-		w.Items = append(w.Items, replication.Item{Queue: &shortline.QueueUpdate{ID: shortline.StoreID(id), Length: &n}})
+		w.Items = append(w.Items,
+			replication.Item{Queue: &shortline.QueueUpdate{ID: shortline.StoreID(id), Length: &n}})
 	}
 	return w
 }
 
-func (c *cluster) Commit(ctx context.Context, writes []replication.Write) ([]replication.Result, replication.Token, error) {
+func (c *cluster) Commit(
+	ctx context.Context, writes []replication.Write,
+) ([]replication.Result, replication.Token, error) {
 	var stores []string
 	for _, w := range writes {
 		for _, it := range w.Items {
@@ -482,12 +496,15 @@ func TestBatcherProperty(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			rng := rand.New(rand.NewPCG(uint64(seed), 7))
 			store := newCluster(t)
-			cfg := replication.BatcherConfig{InFlight: 1 + rng.IntN(6), MaxItems: 1 + rng.IntN(12), MaxWaiting: 30 + rng.IntN(40), CommitTimeout: time.Second}
+			cfg := replication.BatcherConfig{InFlight: 1 + rng.IntN(6), MaxItems: 1 + rng.IntN(12),
+				MaxWaiting: 30 + rng.IntN(40), CommitTimeout: time.Second}
 			b := replication.NewBatcher(store, cfg)
 			sick := rng.IntN(4) // so many stores are; perhaps none
 			faults := rand.New(rand.NewPCG(uint64(seed), 8))
 			store.fault = func(stores []string) fault {
-				ill := slices.ContainsFunc(stores, func(id string) bool { return slices.Contains([]string{"s0", "s1", "s2"}[:min(sick, 3)], id) })
+				ill := slices.ContainsFunc(stores, func(id string) bool {
+					return slices.Contains([]string{"s0", "s1", "s2"}[:min(sick, 3)], id)
+				})
 				if !ill || faults.IntN(3) == 0 {
 					return works
 				}
@@ -499,7 +516,9 @@ func TestBatcherProperty(t *testing.T) {
 			logs := make([][]sent, 24)
 			var clients sync.WaitGroup
 			for i := range logs {
-				clients.Go(func() { logs[i] = writeForAWhile(t, b, i, rand.New(rand.NewPCG(uint64(seed), uint64(100+i)))) })
+				clients.Go(func() {
+					logs[i] = writeForAWhile(t, b, i, rand.New(rand.NewPCG(uint64(seed), uint64(100+i))))
+				})
 			}
 			time.Sleep(time.Second)
 			stop()
@@ -518,7 +537,9 @@ func TestBatcherProperty(t *testing.T) {
 		})
 	}
 	t.Logf("%v; up to %d commits in flight", kinds, most)
-	for _, kind := range []string{"acknowledged", "unknown", "poison", "disk", "hung", "withdrawn", "refused", "closed"} {
+	for _, kind := range []string{
+		"acknowledged", "unknown", "poison", "disk", "hung", "withdrawn", "refused", "closed",
+	} {
 		if kinds[kind] == 0 && !testing.Short() {
 			t.Errorf("no write was %s: the test does not test that", kind)
 		}
@@ -612,7 +633,8 @@ func audit(t *testing.T, store *cluster, logs [][]sent, kinds map[string]int, si
 			}
 			kinds[kind]++
 			if times[s.n] != written {
-				t.Errorf("write %d to %v is %s (%v), and %d times in the store, want %d", s.n, s.stores, kind, s.err, times[s.n], written)
+				t.Errorf("write %d to %v is %s (%v), and %d times in the store, want %d",
+					s.n, s.stores, kind, s.err, times[s.n], written)
 			}
 			delete(times, s.n)
 		}

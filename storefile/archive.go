@@ -50,8 +50,9 @@ func openArchive(r io.Reader) (*archive, error) {
 	}
 	if a.Reader, err = zip.NewReader(all, size); err != nil {
 		a.close()
-		return nil, errors.New("the archive or workbook is damaged or cut off, its table of contents at the end is missing; " +
-			"download it or save it again")
+		return nil,
+			errors.New("the archive or workbook is damaged or cut off, its table of contents at the end is missing; " +
+				"download it or save it again")
 	}
 	return a, nil
 }
@@ -68,7 +69,8 @@ func spool(r io.Reader) (f *os.File, size int64, err error) {
 		return f, size, fmt.Errorf("keep the archive for a while: %w", err)
 	}
 	if size > maxArchiveBytes {
-		return f, size, fmt.Errorf("the archive or workbook is larger than %d MiB; save the table as CSV", maxArchiveBytes>>20)
+		return f, size, fmt.Errorf("the archive or workbook is larger than %d MiB; save the table as CSV",
+			maxArchiveBytes>>20)
 	}
 	return f, size, nil
 }

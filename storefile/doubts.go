@@ -142,7 +142,9 @@ func (c *columns) spareID(header []string, id int) int {
 	if id < 0 || c.named[fieldID] {
 		return -1
 	}
-	return slices.IndexFunc(header, func(h string) bool { return h != header[id] && slices.Contains(worldwide, fold(h)) })
+	return slices.IndexFunc(header, func(h string) bool {
+		return h != header[id] && slices.Contains(worldwide, fold(h))
+	})
 }
 
 // settleIDs decides of what ids are made where there are none: the name and the address, or the place where there is no

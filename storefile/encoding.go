@@ -39,7 +39,8 @@ const (
 	enough     = 1000
 )
 
-var errNotText = errors.New("the data is not text and no workbook; open it in the program that it comes from, and save the table as CSV or .xlsx")
+var errNotText = errors.New("the data is not text and no workbook; open it in the program that it comes from, " +
+	"and save the table as CSV or .xlsx")
 
 // decodeText opens a text. name is that of its encoding, as in web pages, or "" to tell it from the text.
 func decodeText(r io.Reader, name string) (io.Reader, error) {

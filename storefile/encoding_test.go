@@ -34,13 +34,15 @@ func decoded(t *testing.T, in string) (string, error) {
 func TestEncodingsAreTold(t *testing.T) {
 	const german = "id;name;city\n1;Bäckerei Kiefer;Zürich\n2;Größe;Köln\n3;Café Öhm;Düsseldorf\n"
 	pages := map[string]encoding.Encoding{
-		"1250": charmap.Windows1250, "1251": charmap.Windows1251, "1252": charmap.Windows1252, "1253": charmap.Windows1253,
+		"1250": charmap.Windows1250, "1251": charmap.Windows1251, "1252": charmap.Windows1252,
+		"1253": charmap.Windows1253,
 		"1254": charmap.Windows1254,
 		"mac":  charmap.Macintosh, "850": charmap.CodePage850, "8859-1": charmap.ISO8859_1, "8859-2": charmap.ISO8859_2,
 		"koi8":    charmap.KOI8R,
 		"utf16le": unicode.UTF16(unicode.LittleEndian, unicode.UseBOM), "utf16be": unicode.UTF16(unicode.BigEndian,
 			unicode.UseBOM),
-		"utf16le without mark": unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM), "utf16be without mark": unicode.UTF16(unicode.BigEndian,
+		"utf16le without mark": unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM),
+		"utf16be without mark": unicode.UTF16(unicode.BigEndian,
 			unicode.IgnoreBOM),
 	}
 	for _, c := range []struct{ text, pages string }{
@@ -76,7 +78,8 @@ func TestEncodingIsToldLate(t *testing.T) {
 		t.Errorf("ends in %q, %v", got[len(got)-30:], err)
 	}
 	before = strings.Repeat("1;Bäcker;Bern\n", 100_000)
-	if got, err := decoded(t, before+"2;B\xe4cker;Bern\n"+before); err != nil || got != before+"2;Bäcker;Bern\n"+before {
+	if got, err := decoded(t, before+"2;B\xe4cker;Bern\n"+before); err != nil ||
+		got != before+"2;Bäcker;Bern\n"+before {
 		t.Errorf("a stray byte among UTF-8: %d bytes of %d, %v", len(got), 2*len(before), err)
 	}
 }

@@ -23,7 +23,8 @@ func holds(t *testing.T, in []byte, o Options) {
 	}
 	got, r, err := open(bytes.NewReader(in))
 	again, _, errAgain := open(iotest.HalfReader(bytes.NewReader(in)))
-	if (err == nil) != (errAgain == nil) || !reflect.DeepEqual(got.rows, again.rows) || !slices.Equal(got.bad, again.bad) || (got.end == nil) != (again.end == nil) {
+	if (err == nil) != (errAgain == nil) || !reflect.DeepEqual(got.rows, again.rows) ||
+		!slices.Equal(got.bad, again.bad) || (got.end == nil) != (again.end == nil) {
 		t.Fatalf("in one read %+v %q %v, in several %+v %q %v", got.rows, got.bad, err, again.rows, again.bad, errAgain)
 	}
 	if err != nil {
@@ -50,7 +51,8 @@ func holds(t *testing.T, in []byte, o Options) {
 
 func FuzzCSV(f *testing.F) {
 	for _, s := range []string{
-		head + "a,A,1,2\n", "id;name;lat;lng;tags;hours\na;\"A\n\";1,5;2;x|y;Mo 08:00-09:00\n", "\xef\xbb\xbfX\tY\tTitle\tUUID\r\n1\t2\t\"q\"\"\"\t3\r\n", head + "a,\"A,1,2\nb,B,1,2\nc,\"C\",1,2\n",
+		head + "a,A,1,2\n", "id;name;lat;lng;tags;hours\na;\"A\n\";1,5;2;x|y;Mo 08:00-09:00\n",
+		"\xef\xbb\xbfX\tY\tTitle\tUUID\r\n1\t2\t\"q\"\"\"\t3\r\n", head + "a,\"A,1,2\nb,B,1,2\nc,\"C\",1,2\n",
 		"id,name,lat,lng,tz,addr:street,house number\nnode/1,A,-0,1e1,GMT+000000 Asia/Beijing,\u0096S,5\n",
 		"sep=;\nTitle\nname;street;number;location;Mon;Tue_open;Tue_close;wed;thu;fri\nA;B;1;47,3 8,5;9-5;9;17;x;;\n",
 		"code\tcity\tname\tlat\tlng\r1012\tZ\xfcrich\t=\"0A\"\tN 47\xb022'\t8,5\r",
@@ -66,7 +68,8 @@ func FuzzCSV(f *testing.F) {
 
 func FuzzNDJSON(f *testing.F) {
 	for _, s := range []string{
-		`{"id":"a","name":"A","lat":1,"lng":2}` + "\n\n{}\nnull\n[1]\n", `{"id":"a","name":"A","lat":1,"lng":2,"address":{"city":"x"},"timezone":"UTC","hours":"24/7","tags":["b","a"],"service_s":1}`,
+		`{"id":"a","name":"A","lat":1,"lng":2}` + "\n\n{}\nnull\n[1]\n", `{"id":"a","name":"A","lat":1,"lng":2,` +
+			`"address":{"city":"x"},"timezone":"UTC","hours":"24/7","tags":["b","a"],"service_s":1}`,
 	} {
 		f.Add([]byte(s))
 	}
@@ -75,11 +78,16 @@ func FuzzNDJSON(f *testing.F) {
 
 func FuzzGeoJSON(f *testing.F) {
 	a := feature("a", `"name":"A","address":{"city":"x"},"tags":["b","a"],"ref":7`)
-	for _, s := range []string{collection(a, a), "\x1e" + a + "\n\x1e" + a, `{"x":[{}],"features":[` + a + `,null],"y":"\"]"}`, a + "{}", `[1]`, `{"features":[{"type":"Feature","geometry":{"type":"Polygon"}}]}`} {
+	for _, s := range []string{
+		collection(a, a), "\x1e" + a + "\n\x1e" + a, `{"x":[{}],"features":[` + a + `,null],"y":"\"]"}`, a + "{}",
+		`[1]`, `{"features":[{"type":"Feature","geometry":{"type":"Polygon"}}]}`,
+	} {
 		f.Add([]byte(s))
 	}
 	f.Fuzz(func(t *testing.T, in []byte) {
 		holds(t, in, Options{Format: GeoJSON})
-		holds(t, slices.Concat([]byte(`{"features":[{"type":"Feature","id":1,"geometry":{"type":"Point","coordinates":[2,1]},"properties":{"name":1,`), in), Options{Format: GeoJSON})
+		holds(t,
+			slices.Concat([]byte(`{"features":[{"type":"Feature","id":1,"geometry":{"type":"Point","coordinates":[2,`+
+				`1]},"properties":{"name":1,`), in), Options{Format: GeoJSON})
 	})
 }

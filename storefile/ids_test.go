@@ -11,8 +11,9 @@ func TestStoreID(t *testing.T) {
 	for in, want := range map[string]string{
 		"": "", "7-1": "7-1", "1001.0": "1001.0", "node/12": "node-12", "way/7": "way-7",
 		"3vT9aXcWq1ZbR0uPs5dKfLg2Hj8=": "3vT9aXcWq1ZbR0uPs5dKfLg2Hj8",
-		"Store 12":                     "", "Store/12": "", "Store#12": "", "Zürich 1": "", "店铺一": "", strings.Repeat("x", 65): "",
-		"node/x": "", "..": "", "a=": "",
+		"Store 12":                     "", "Store/12": "", "Store#12": "", "Zürich 1": "", "店铺一": "",
+		strings.Repeat("x", 65): "",
+		"node/x":                "", "..": "", "a=": "",
 	} {
 		got, detail := storeID(in)
 		if detail != "" || want != "" && got != want {

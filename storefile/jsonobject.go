@@ -337,7 +337,9 @@ func scalars(list []json.RawMessage) []string {
 // unfault forgets what was wrong with a value that a better one replaces.
 func (p *properties) unfault(f field) {
 	if p.v.faulty(f) {
-		p.v.faults = slices.DeleteFunc(p.v.faults, func(e shortline.FieldError) bool { return e.Field == fields[f].path })
+		p.v.faults = slices.DeleteFunc(p.v.faults, func(e shortline.FieldError) bool {
+			return e.Field == fields[f].path
+		})
 	}
 }
 
@@ -365,7 +367,8 @@ var transparent = []string{
 	"properties", "attributes", "fields", "data", "node", "entity", "profile", "source", // around everything
 	"store", "shop", "branch", "place", "poi", "storeinfo", "locationdata",
 	"address", "addr", "postaladdress", "location",
-	"geo", "geometry", "coordinates", "coordinate", "position", "point", "latlng", "gps", "center", "centre", "geocodes", "main",
+	"geo", "geometry", "coordinates", "coordinate", "position", "point", "latlng", "gps", "center", "centre",
+	"geocodes", "main",
 	"displaycoordinate", "yextdisplaycoordinate", "geocodedcoordinate",
 }
 

@@ -237,7 +237,8 @@ func (s *jsonSource) list(name string) (stores, ok bool) {
 
 // finish is the end of the text, or why it had no stores.
 func (s *jsonSource) finish() error {
-	const records = "write each store as an object with names, as in {\"id\":…,\"name\":…} (in pandas: orient=\"records\"), " +
+	const records = "write each store as an object with names, as in {\"id\":…,\"name\":…} (in pandas: " +
+		"orient=\"records\"), " +
 		"or save the table as CSV"
 	switch {
 	case !s.any:

@@ -44,13 +44,15 @@ func declaredEncoding(head []byte) string {
 	return string(m[1])
 }
 
-var htmlPage = regexp.MustCompile(`(?i)^\s*(<!--.*?-->\s*)*<(!doctype html|html|head|body|title|meta|table|div|p|script)\b`)
+var htmlPage = regexp.MustCompile(
+	`(?i)^\s*(<!--.*?-->\s*)*<(!doctype html|html|head|body|title|meta|table|div|p|script)\b`)
 
 // newXML reads up to the root element, which tells what the file is.
 func newXML(r io.Reader, head []byte, o Options, col *columns) (*xmlSource, error) {
 	if htmlPage.Match(head) {
-		return nil, errors.New("the data is a web page, not the list itself: a sign-in, an error, or an old export under the " +
-			"name of a workbook; download the file again, or open it in a spreadsheet and save it as .xlsx")
+		return nil,
+			errors.New("the data is a web page, not the list itself: a sign-in, an error, or an old export under the " +
+				"name of a workbook; download the file again, or open it in a spreadsheet and save it as .xlsx")
 	}
 	s := &xmlSource{xml: newXMLTokens(r), objects: jsonObjects{col: col}, max: o.MaxRowBytes, keepRaw: o.KeepRaw}
 	for {
@@ -71,7 +73,8 @@ func newXML(r io.Reader, head []byte, o Options, col *columns) (*xmlSource, erro
 			return nil, errors.New("the data is XML of OpenStreetMap; " +
 				"begin the query with [out:json], and end it with \"out center;\"")
 		case "Workbook":
-			return nil, errors.New("the workbook is in an old format of Excel (XML 2003); open it and save it as .xlsx or CSV")
+			return nil,
+				errors.New("the workbook is in an old format of Excel (XML 2003); open it and save it as .xlsx or CSV")
 		default:
 			return nil, fmt.Errorf("the data is XML of another kind (<%s>); of XML only KML and GPX are read, "+
 				"so export it as CSV or JSON", cut(root.Name.Local, 60))
@@ -98,8 +101,10 @@ func (s *xmlSource) next() (Row, error) {
 				continue
 			}
 			if s.linked && !s.found {
-				return Row{}, errors.New("the KML only links to a map on the web; export it again, and in Google My Maps without " +
-					"\"Keep data up to date with network link\"")
+				return Row{},
+					errors.New(
+						"the KML only links to a map on the web; export it again, and in Google My Maps without " +
+							"\"Keep data up to date with network link\"")
 			}
 			return Row{}, io.EOF
 		case xml.StartElement:
@@ -149,11 +154,13 @@ type placemark struct {
 var (
 	// around are elements that have the texts of a placemark inside.
 	around = []string{
-		"ExtendedData", "SchemaData", "MultiGeometry", "outerBoundaryIs", "innerBoundaryIs", "extensions", "WaypointExtension", "Address",
+		"ExtendedData", "SchemaData", "MultiGeometry", "outerBoundaryIs", "innerBoundaryIs", "extensions",
+		"WaypointExtension", "Address",
 	}
 	// beside are elements that say nothing about a store, or the same again.
 	beside = []string{
-		"description", "Style", "StyleMap", "LookAt", "Camera", "displayName", "Snippet", "snippet", "link", "time", "ele", "sym",
+		"description", "Style", "StyleMap", "LookAt", "Camera", "displayName", "Snippet", "snippet", "link",
+		"time", "ele", "sym",
 	}
 )
 

@@ -80,7 +80,9 @@ func newTextReader(r io.Reader, o Options) (*Reader, error) {
 	case CSV:
 		err = out.readCSV(br, o)
 	case NDJSON:
-		out.src = &ndjsonSource{lines: newLines(br, o.maxObjectBytes), objects: jsonObjects{col: col}, keepRaw: o.KeepRaw}
+		out.src = &ndjsonSource{
+			lines: newLines(br, o.maxObjectBytes), objects: jsonObjects{col: col}, keepRaw: o.KeepRaw,
+		}
 	case GeoJSON, JSON:
 		out.src = newJSON(br, o, col, script)
 	default:

@@ -50,7 +50,9 @@ func (w *workbook) pick(o Options, col *columns) (*sheetRecords, []string, error
 	var chosen sheet
 	var width int
 	if o.Sheet != "" {
-		i := slices.IndexFunc(w.sheets, func(s sheet) bool { return strings.EqualFold(s.name, strings.TrimSpace(o.Sheet)) })
+		i := slices.IndexFunc(w.sheets, func(s sheet) bool {
+			return strings.EqualFold(s.name, strings.TrimSpace(o.Sheet))
+		})
 		if n, err := strconv.Atoi(strings.TrimSpace(o.Sheet)); i >= 0 {
 			chosen = w.sheets[i]
 		} else if err == nil && n >= 1 && n <= len(visible) {

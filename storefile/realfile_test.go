@@ -70,11 +70,15 @@ func TestStarbucks(t *testing.T) {
 		t.Errorf("%d time zones, %d stores without", len(zones), zones[""])
 	}
 	first := distinct["47370-257954"].Store
-	if first.Name != "Meritxell, 96" || first.Brand != "Starbucks" || first.Timezone != "Europe/Andorra" || *first.Address != (shortline.Address{Street: "Av. Meritxell, 96", City: "Andorra la Vella", State: "7", Postcode: "AD500", Country: "AD"}) {
+	if first.Name != "Meritxell, 96" || first.Brand != "Starbucks" || first.Timezone != "Europe/Andorra" ||
+		*first.Address != (shortline.Address{
+			Street: "Av. Meritxell, 96", City: "Andorra la Vella", State: "7", Postcode: "AD500", Country: "AD",
+		}) {
 		t.Errorf("the first store is %+v %+v", first, first.Address)
 	}
 	for _, row := range got.rows {
-		if strings.HasPrefix(string(row.Store.Address.Street), `"Brent Civic`) && row.Store.Address.Street != `"Brent Civic Centre, Engineers Way, "` {
+		if strings.HasPrefix(string(row.Store.Address.Street), `"Brent Civic`) &&
+			row.Store.Address.Street != `"Brent Civic Centre, Engineers Way, "` {
 			t.Errorf("the line break became %q", row.Store.Address.Street)
 		}
 	}

@@ -65,7 +65,8 @@ func refuseOLE(r *bufio.Reader) error {
 		return errors.New("the workbook is protected with a password; open it in Excel, remove the password " +
 			"(File, Info, Protect Workbook) and save it again")
 	case strings.Contains(names, "WordDocument"), strings.Contains(names, "PowerPoint"):
-		return errors.New("the data is an old Word or PowerPoint file; copy the list into a spreadsheet and save it as .xlsx")
+		return errors.New(
+			"the data is an old Word or PowerPoint file; copy the list into a spreadsheet and save it as .xlsx")
 	}
 	return errors.New("the workbook is in the old format of Excel (.xls); open it and save it as .xlsx or CSV")
 }

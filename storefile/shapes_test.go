@@ -152,7 +152,8 @@ func TestBareNumbersAndCodes(t *testing.T) {
 		{"who knows", "name,number,lat,lng,address\nA,12,52,4,Kade\n",
 			`the column "number" can be the number of the store or that of its house; say which with --map ` +
 				`id=number or --map housenumber=number`},
-		{"who knows in front of a street", "number,street,name,lat,lng\n12,Kade,A,52,4\n", `the column "number" can be`},
+		{"who knows in front of a street", "number,street,name,lat,lng\n12,Kade,A,52,4\n",
+			`the column "number" can be`},
 		{"the first column", "number,name,address,lat,lng\n12,A,Kade,52,4\n", `"id":"12"`},
 		{"a code beside a postcode", "code,name,zip,city,lat,lng\n1012,A,1012,Delft,52,4\n", `"id":"1012"`},
 		{"a code in front", "code,city,name,lat,lng\n1012,Delft,A,52,4\n", `"id":"1012"`},

@@ -85,7 +85,8 @@ func (s *sheetRecords) close() { _ = s.part.Close() } // it was only read, and m
 
 // damaged says where the sheet ended too early.
 func (s *sheetRecords) damaged(err error) error {
-	return fmt.Errorf("line %d: the workbook is damaged after this line of the sheet %q: %w; open it in Excel and save it again",
+	return fmt.Errorf(
+		"line %d: the workbook is damaged after this line of the sheet %q: %w; open it in Excel and save it again",
 		max(s.row, 1), cut(s.name, 60), unexpected(err))
 }
 

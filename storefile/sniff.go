@@ -46,7 +46,8 @@ func tell(head []byte, declared Format, col *columns) Format {
 }
 
 // scriptStart is what stands before the value in a script: "var stores = [", "callback({".
-var scriptStart = regexp.MustCompile(`^\s*(?:/\*\*/\s*)?(?:(?:var|let|const)\s)?\s*[A-Za-z_$][\w.$]*\s*[=(]\s*[\[{]\s*["\[{\]}]`)
+var scriptStart = regexp.MustCompile(
+	`^\s*(?:/\*\*/\s*)?(?:(?:var|let|const)\s)?\s*[A-Za-z_$][\w.$]*\s*[=(]\s*[\[{]\s*["\[{\]}]`)
 
 // anotherObject tells whether the second line begins as the first one does, with an object.
 func anotherObject(head []byte) bool {
@@ -75,7 +76,8 @@ func (s shape) holdsStores() bool {
 
 // listNames are what the member with the stores is usually called, folded.
 var listNames = []string{
-	"stores", "locations", "elements", "shops", "branches", "places", "pois", "outlets", "dealers", "restaurants", "entities",
+	"stores", "locations", "elements", "shops", "branches", "places", "pois", "outlets", "dealers",
+	"restaurants", "entities",
 	"data", "items", "results", "records", "rows", "markers", "hits", "edges", "graph",
 }
 

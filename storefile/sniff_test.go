@@ -53,7 +53,8 @@ func TestForeignFilesAreRefusedWithTheWayOut(t *testing.T) {
 		ole("WordDocument"):                   "Word",
 		oleMagic:                              ".xls",
 	} {
-		if _, err := NewReader(strings.NewReader(in), Options{Format: CSV}); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := NewReader(strings.NewReader(in), Options{Format: CSV}); err == nil ||
+			!strings.Contains(err.Error(), want) {
 			t.Errorf("%.20q: %v, want %q", in, err, want)
 		}
 	}

@@ -112,13 +112,15 @@ func runRows(t *testing.T, f Format, cases []rowsCase) {
 }
 
 func TestFormats(t *testing.T) {
-	for in, want := range map[string]Format{"csv": CSV, "TSV": CSV, " ndjson ": NDJSON, "jsonl": NDJSON, "geojson": GeoJSON, "geojsonl": GeoJSON, "json": JSON, "xlsx": Excel, "KMZ": KML, "docx": "", "": ""} {
+	for in, want := range map[string]Format{"csv": CSV, "TSV": CSV, " ndjson ": NDJSON, "jsonl": NDJSON,
+		"geojson": GeoJSON, "geojsonl": GeoJSON, "json": JSON, "xlsx": Excel, "KMZ": KML, "docx": "", "": ""} {
 		if got, err := ParseFormat(in); got != want || (err == nil) != (want != "") {
 			t.Errorf("ParseFormat(%q) = %q, %v", in, got, err)
 		}
 	}
 	for in, want := range map[string]Format{
-		"stores.csv": CSV, "a.b/STORES.CSV": CSV, "stores.tsv": CSV, "stores.csv.gz": CSV, "x.jsonl": NDJSON, "x.ndjson.gz": NDJSON, "x.json": GeoJSON,
+		"stores.csv": CSV, "a.b/STORES.CSV": CSV, "stores.tsv": CSV, "stores.csv.gz": CSV, "x.jsonl": NDJSON,
+		"x.ndjson.gz": NDJSON, "x.json": GeoJSON,
 		"x.geojson": GeoJSON, "csv": "", "x.txt": "", "-": "", "": "", "dir.csv/x": "", ".gz": "",
 	} {
 		if got, ok := FormatOf(in); got != want || ok != (want != "") {
@@ -131,9 +133,12 @@ func TestFormats(t *testing.T) {
 }
 
 func TestNotText(t *testing.T) {
-	for in, want := range map[string]string{"\x1f\x8b\x08\x00": "gzip", "PK\x03\x04": "archive or workbook is damaged", "\x00\x00\x00\x07": "not text"} {
+	for in, want := range map[string]string{
+		"\x1f\x8b\x08\x00": "gzip", "PK\x03\x04": "archive or workbook is damaged", "\x00\x00\x00\x07": "not text",
+	} {
 		for _, f := range []Format{CSV, NDJSON, GeoJSON} {
-			if _, err := NewReader(strings.NewReader(in), Options{Format: f}); err == nil || !strings.Contains(err.Error(), want) {
+			if _, err := NewReader(strings.NewReader(in), Options{Format: f}); err == nil ||
+				!strings.Contains(err.Error(), want) {
 				t.Errorf("%s of %q: %v, want %q", f, in, err, want)
 			}
 		}
@@ -143,13 +148,15 @@ func TestNotText(t *testing.T) {
 func TestReadErrorEndsTheFile(t *testing.T) {
 	broken := errors.New("connection reset")
 	inputs := map[Format]string{
-		CSV:     "id,name,lat,lng\na,A,1,2\nb,B,1",
-		NDJSON:  `{"id":"a","name":"A","lat":1,"lng":2}` + "\n" + `{"id":"b"`,
-		GeoJSON: `{"features":[{"type":"Feature","id":"a","properties":{"name":"A"},"geometry":{"type":"Point","coordinates":[2,1]}},{"ty`,
+		CSV:    "id,name,lat,lng\na,A,1,2\nb,B,1",
+		NDJSON: `{"id":"a","name":"A","lat":1,"lng":2}` + "\n" + `{"id":"b"`,
+		GeoJSON: `{"features":[{"type":"Feature","id":"a","properties":{"name":"A"},"geometry":{"type":"Point",` +
+			`"coordinates":[2,1]}},{"ty`,
 	}
 	for f, in := range inputs {
 		got := read(t, io.MultiReader(strings.NewReader(in), iotest.ErrReader(broken)), Options{Format: f})
-		if len(got.rows) != 1 || len(got.bad) != 0 || !errors.Is(got.end, broken) || !strings.Contains(got.end.Error(), "line ") {
+		if len(got.rows) != 1 || len(got.bad) != 0 || !errors.Is(got.end, broken) ||
+			!strings.Contains(got.end.Error(), "line ") {
 			t.Errorf("%s: %q %q, ended with %v", f, got.brief(), got.bad, got.end)
 		}
 	}
@@ -159,7 +166,8 @@ func TestReadErrorEndsTheFile(t *testing.T) {
 }
 
 func TestRowErrorIsOneBoundedPrintableLine(t *testing.T) {
-	in := "id,name,lat,lng,timezone,tags\n" + "\"a\x1b[31m\nb\",\"\x07\",\"" + strings.Repeat("9", 9000) + "\",x,\"" + strings.Repeat("\x01z", 5000) + "\"," + strings.Repeat("\x02|", 500) + "\n"
+	in := "id,name,lat,lng,timezone,tags\n" + "\"a\x1b[31m\nb\",\"\x07\",\"" + strings.Repeat("9", 9000) + "\",x,\"" +
+		strings.Repeat("\x01z", 5000) + "\"," + strings.Repeat("\x02|", 500) + "\n"
 	r, err := NewReader(strings.NewReader(in), Options{Format: CSV})
 	if err != nil {
 		t.Fatal(err)
@@ -170,7 +178,9 @@ func TestRowErrorIsOneBoundedPrintableLine(t *testing.T) {
 		t.Fatalf("got %v", err)
 	}
 	text := bad.Error()
-	if len(text) > (maxFaults+1)*(maxDetailBytes+40) || strings.ContainsFunc(text, func(r rune) bool { return printable(r) != r }) {
+	if len(text) > (maxFaults+1)*(maxDetailBytes+40) || strings.ContainsFunc(text, func(r rune) bool {
+		return printable(r) != r
+	}) {
 		t.Errorf("%d bytes: %q", len(text), text)
 	}
 	if !strings.HasPrefix(text, `line 2 (store "a\x1b[31m b"): `) {
@@ -201,13 +211,20 @@ func TestUsualNamesAreFoldedAndDistinct(t *testing.T) {
 
 func TestFindTimezone(t *testing.T) {
 	for in, want := range map[string]string{
-		"": "", "Europe/Berlin": "Europe/Berlin", "GMT+09:00 Asia/Seoul": "Asia/Seoul", "GMT+1:00 Europe/Andorra": "Europe/Andorra",
-		"GMT+000000 America/Phoenix": "America/Phoenix", "GMT+000000 Etc/GMT+2": "Etc/GMT+2", "GMT-03:30 America/St_Johns": "America/St_Johns",
-		"GMT+05:30 Asia/New_Delhi": "Asia/Kolkata", "Asia/Beijing": "Asia/Shanghai", "GMT-03:00 America/Argentina/Bu": "America/Argentina/Buenos_Aires",
-		"UTC": "Etc/UTC", "gmt": "Etc/UTC", "Z": "Etc/UTC", "GMT+0": "Etc/UTC", "GMT+000000": "Etc/UTC", "UTC-00:00": "Etc/UTC",
-		"GMT+03:00": "Etc/GMT-3", "UTC+3": "Etc/GMT-3", "+0300": "Etc/GMT-3", "-12": "Etc/GMT+12", "UTC+14:00": "Etc/GMT-14", "GMT-5": "Etc/GMT+5",
+		"": "", "Europe/Berlin": "Europe/Berlin", "GMT+09:00 Asia/Seoul": "Asia/Seoul",
+		"GMT+1:00 Europe/Andorra":    "Europe/Andorra",
+		"GMT+000000 America/Phoenix": "America/Phoenix", "GMT+000000 Etc/GMT+2": "Etc/GMT+2",
+		"GMT-03:30 America/St_Johns": "America/St_Johns",
+		"GMT+05:30 Asia/New_Delhi":   "Asia/Kolkata", "Asia/Beijing": "Asia/Shanghai",
+		"GMT-03:00 America/Argentina/Bu": "America/Argentina/Buenos_Aires",
+		"UTC":                            "Etc/UTC", "gmt": "Etc/UTC", "Z": "Etc/UTC", "GMT+0": "Etc/UTC",
+		"GMT+000000": "Etc/UTC",
+		"UTC-00:00":  "Etc/UTC",
+		"GMT+03:00":  "Etc/GMT-3", "UTC+3": "Etc/GMT-3", "+0300": "Etc/GMT-3", "-12": "Etc/GMT+12",
+		"UTC+14:00": "Etc/GMT-14", "GMT-5": "Etc/GMT+5",
 		"Etc/GMT+2": "Etc/GMT+2", "GMT0": "GMT0", "Zulu": "Zulu",
-		"America/Oranjestad": "America/Aruba", "America/Willemstad": "America/Curacao", "America/Dawson_Cree": "America/Dawson_Creek",
+		"America/Oranjestad": "America/Aruba", "America/Willemstad": "America/Curacao",
+		"America/Dawson_Cree": "America/Dawson_Creek",
 		"America/Port_of_Spa": "America/Port_of_Spain",
 	} {
 		got, detail := findTimezone(in)
@@ -232,7 +249,8 @@ func TestFindTimezone(t *testing.T) {
 func TestCleanText(t *testing.T) {
 	for in, want := range map[string]string{
 		"": "", " a  b ": "a  b", "a\tb": "a b", "a \r\n b": "a b", "a\u2028b": "a b", "\u00a0a\u00a0": "a",
-		"Borders \u0096 Mall": "Borders – Mall", "King\u0092s": "King’s", "a\u0081": "a", "\u0085": "", "nul\x00": "nul\x00", "bad\xffb\nc": "bad\xffb c",
+		"Borders \u0096 Mall": "Borders – Mall", "King\u0092s": "King’s", "a\u0081": "a", "\u0085": "",
+		"nul\x00": "nul\x00", "bad\xffb\nc": "bad\xffb c",
 	} {
 		got := cleanText(in)
 		if got != want || cleanText(got) != got {
@@ -246,7 +264,8 @@ func TestCut(t *testing.T) {
 		in   string
 		n    int
 		want string
-	}{{"abc", 3, "abc"}, {"abcd", 3, "…"}, {"abcdef", 5, "ab…"}, {"ab  cdef", 7, "ab…"}, {"ééé", 5, "é…"}, {"éééé", 6, "é…"}} {
+	}{{"abc", 3, "abc"}, {"abcd", 3, "…"}, {"abcdef", 5, "ab…"}, {"ab  cdef", 7, "ab…"}, {"ééé", 5, "é…"},
+		{"éééé", 6, "é…"}} {
 		if got := cut(c.in, c.n); got != c.want || len(got) > c.n {
 			t.Errorf("cut(%q, %d) = %q", c.in, c.n, got)
 		}
@@ -254,7 +273,8 @@ func TestCut(t *testing.T) {
 }
 
 func TestAppendNDJSONReadsBack(t *testing.T) {
-	s := shortline.Store{ID: "a", Name: "A <b> \"c\"", Lat: -0.5, Lng: 180, Address: &shortline.Address{City: "X"}, Timezone: "Europe/Berlin", Hours: "Mo-Fr 08:00-18:00", Tags: []string{"x", "y"}, ServiceS: 1.5}
+	s := shortline.Store{ID: "a", Name: "A <b> \"c\"", Lat: -0.5, Lng: 180, Address: &shortline.Address{City: "X"},
+		Timezone: "Europe/Berlin", Hours: "Mo-Fr 08:00-18:00", Tags: []string{"x", "y"}, ServiceS: 1.5}
 	var file []byte
 	for range 2 {
 		var err error
@@ -277,6 +297,7 @@ func mapIsIdempotent(t testing.TB, in string, r *Reader, o Options) {
 		t.Fatalf("with its own mapping %q: %v", o.Columns, err)
 	}
 	if !maps.Equal(again.Mapping(), r.Mapping()) || !slices.Equal(again.Ignored(), r.Ignored()) {
-		t.Errorf("mapping %q ignoring %q, then %q ignoring %q", r.Mapping(), r.Ignored(), again.Mapping(), again.Ignored())
+		t.Errorf("mapping %q ignoring %q, then %q ignoring %q",
+			r.Mapping(), r.Ignored(), again.Mapping(), again.Ignored())
 	}
 }

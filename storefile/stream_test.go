@@ -140,17 +140,24 @@ func (g *generated) Read(p []byte) (int, error) {
 func generate(f Format, n int, zone string) io.Reader {
 	switch f {
 	case CSV:
-		return &generated{n: n, first: "id,name,brand,lat,lng,street,city,postcode,country,timezone\n", row: func(i int) string {
-			return fmt.Sprintf("s-%d,Store %d,Chain,%.4f,%.4f,\"%d, Main Street\",Town,%05d,US,%s\n", i, i, float64(i%180)-89.5, float64(i%360)-179.5, i, i%99999, zone)
-		}}
+		return &generated{n: n, first: "id,name,brand,lat,lng,street,city,postcode,country,timezone\n",
+			row: func(i int) string {
+				return fmt.Sprintf("s-%d,Store %d,Chain,%.4f,%.4f,\"%d, Main Street\",Town,%05d,US,%s\n",
+					i, i, float64(i%180)-89.5, float64(i%360)-179.5, i, i%99999, zone)
+			}}
 	case NDJSON:
 		return &generated{n: n, row: func(i int) string {
-			return fmt.Sprintf(`{"id":"s-%d","name":"Store %d","brand":"Chain","lat":%.4f,"lng":%.4f,"address":{"street":"%d, Main Street","city":"Town"},"timezone":%q}`+"\n", i, i, float64(i%180)-89.5, float64(i%360)-179.5, i, zone)
+			return fmt.Sprintf(`{"id":"s-%d","name":"Store %d","brand":"Chain","lat":%.4f,"lng":%.4f,`+
+				`"address":{"street":"%d, Main Street","city":"Town"},"timezone":%q}`+"\n", i, i, float64(i%180)-89.5,
+				float64(i%360)-179.5, i, zone)
 		}}
 	}
-	return &generated{n: n, first: `{"type":"FeatureCollection","features":[`, last: `{"type":"Feature"}]}`, row: func(i int) string {
-		return fmt.Sprintf(`{"type":"Feature","id":"s-%d","geometry":{"type":"Point","coordinates":[%.4f,%.4f]},"properties":{"name":"Store %d","addr:street":"Main Street","timezone":%q}},`+"\n", i, float64(i%360)-179.5, float64(i%180)-89.5, i, zone)
-	}}
+	return &generated{n: n, first: `{"type":"FeatureCollection","features":[`, last: `{"type":"Feature"}]}`,
+		row: func(i int) string {
+			return fmt.Sprintf(`{"type":"Feature","id":"s-%d","geometry":{"type":"Point","coordinates":[%.4f,%.4f]},`+
+				`"properties":{"name":"Store %d","addr:street":"Main Street","timezone":%q}},`+"\n", i,
+				float64(i%360)-179.5, float64(i%180)-89.5, i, zone)
+		}}
 }
 
 // The heap after many rows is no larger than after few. What is live is measured, so that the collector's timing does not

@@ -49,7 +49,8 @@ func TestSurvey(t *testing.T) {
 		"at sea, no country":      {swiss + "x,X,30,-40," + full, "far-away 1: 7"},
 		"far away, no country":    {swiss + "x,X,-33.87,151.2," + full, "far-away 1: 7"},
 		"far away, and said so":   {swiss + "x,X,-33.87,151.2,Australia" + full, ""},
-		"all far away from each other": {"a,A,47.37,8.54," + full + "b,B,40.71,-74.0," + full + "c,C,-33.87,151.2," + full + "d," +
+		"all far away from each other": {"a,A,47.37,8.54," + full + "b,B,40.71,-74.0," + full +
+			"c,C,-33.87,151.2," + full + "d," +
 			"D,-23.5,-46.6," + full + "e,E,35.68,139.7," + full, ""},
 		"no hours, no zone": {swiss + "x,X,47.37,8.54,CH,,\ny,Y,47.37,8.54,CH,,by the moon\n",
 			"dropped-hours 1: 8; no-hours 1: 7; no-timezone 2: 7 8"},

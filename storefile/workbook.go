@@ -114,10 +114,13 @@ func (w *workbook) list(r io.Reader, part string) error {
 				w.since = 1462
 			}
 		case "sheet":
-			i := slices.IndexFunc(parts, func(p relation) bool { return p.kind == "worksheet" && p.id == attr(t, "id") })
+			i := slices.IndexFunc(parts, func(p relation) bool {
+				return p.kind == "worksheet" && p.id == attr(t, "id")
+			})
 			if i >= 0 { // else it is a chart
 				state := attr(t, "state") // none, "visible", "hidden" or "veryHidden"
-				w.sheets = append(w.sheets, sheet{attr(t, "name"), parts[i].target, strings.HasSuffix(strings.ToLower(state), "hidden")})
+				w.sheets = append(w.sheets,
+					sheet{attr(t, "name"), parts[i].target, strings.HasSuffix(strings.ToLower(state), "hidden")})
 			}
 		}
 	})

@@ -61,15 +61,19 @@ func TestWorkbookShowsWhatPeopleSee(t *testing.T) {
 		if err := f.MergeCell("Sheet1", "A1", "I1"); err != nil {
 			t.Fatal(err)
 		}
-		row(t, f, "Sheet1", "A3", "Store ID", "Name", "Latitude", "Longitude", "ZIP", "Monday open", "Monday close", "Tuesday open", "Tuesday close", "City")
-		row(t, f, "Sheet1", "A4", 100001, "Pine Bakery", 42.35031234567, -71.08, 2116, 0.375, 0.75, 7.0/24, 1.0, "Boston")
+		row(t, f, "Sheet1", "A3", "Store ID", "Name", "Latitude", "Longitude", "ZIP", "Monday open", "Monday close",
+			"Tuesday open", "Tuesday close", "City")
+		row(t, f, "Sheet1", "A4", 100001, "Pine Bakery", 42.35031234567, -71.08, 2116, 0.375, 0.75,
+			7.0/24, 1.0, "Boston")
 		row(t, f, "Sheet1", "A6", 5.0, nil, 42.1+0.2, "-71,08", "02117")
 		styled(t, f, "E4", "E4", "00000")
 		styled(t, f, "F4", "G4", "h:mm AM/PM")
 		styled(t, f, "H4", "I4", "[h]:mm")
 		styled(t, f, "A4", "A4", "0.00E+00")
 		styled(t, f, "C4", "C6", "0.00")
-		if err := f.SetCellRichText("Sheet1", "B6", []excelize.RichTextRun{{Text: "Elm "}, {Text: "Bakery", Font: &excelize.Font{Bold: true}}}); err != nil {
+		if err := f.SetCellRichText("Sheet1", "B6", []excelize.RichTextRun{
+			{Text: "Elm "}, {Text: "Bakery", Font: &excelize.Font{Bold: true}},
+		}); err != nil {
 			t.Fatal(err)
 		}
 	})
@@ -77,11 +81,14 @@ func TestWorkbookShowsWhatPeopleSee(t *testing.T) {
 	if len(got.rows) != 2 || got.end != nil {
 		t.Fatalf("got %+v %q %v", got.rows, got.bad, got.end)
 	}
-	want := shortline.Store{ID: "100001", Name: "Pine Bakery", Lat: 42.35031234567, Lng: -71.08, Hours: "Mo 09:00-18:00; Tu 07:00-24:00", Address: &shortline.Address{Postcode: "02116", City: "Boston"}}
+	want := shortline.Store{ID: "100001", Name: "Pine Bakery", Lat: 42.35031234567, Lng: -71.08,
+		Hours: "Mo 09:00-18:00; Tu 07:00-24:00", Address: &shortline.Address{Postcode: "02116", City: "Boston"}}
 	if !reflect.DeepEqual(got.rows[0].Store, want) || got.rows[0].Line != 4 {
 		t.Errorf("got %+v %+v %+v", got.rows[0], got.rows[0].Store.Address, got.rows[0].Notes)
 	}
-	want = shortline.Store{ID: "5", Name: "Elm Bakery", Lat: 42.3, Lng: -71.08, Address: &shortline.Address{Postcode: "02117"}}
+	want = shortline.Store{
+		ID: "5", Name: "Elm Bakery", Lat: 42.3, Lng: -71.08, Address: &shortline.Address{Postcode: "02117"},
+	}
 	if !reflect.DeepEqual(got.rows[1].Store, want) || got.rows[1].Line != 6 {
 		t.Errorf("got %+v %+v", got.rows[1], got.rows[1].Store.Address)
 	}
@@ -90,8 +97,10 @@ func TestWorkbookShowsWhatPeopleSee(t *testing.T) {
 // Some programs leave out where a cell stands, and write its text into it.
 func TestPlainestWorkbook(t *testing.T) {
 	cell := func(text string) string { return `<c t="inlineStr"><is><t>` + text + `</t></is></c>` }
-	rows := "<row>" + cell("id") + cell("name") + cell("lat") + cell("lng") + "</row><row>" + cell("7") + cell("A &amp; B") + "<c><v>1.5</v></c><c><v>-2</v></c></row>"
-	if got := read(t, bytes.NewReader(sheetFile(t, []byte(rows))), Options{}); !slices.Equal(got.brief(), []string{"2 7 A & B 1.5,-2"}) {
+	rows := "<row>" + cell("id") + cell("name") + cell("lat") + cell("lng") + "</row><row>" + cell("7") +
+		cell("A &amp; B") + "<c><v>1.5</v></c><c><v>-2</v></c></row>"
+	if got := read(t, bytes.NewReader(sheetFile(t, []byte(rows))), Options{}); !slices.Equal(got.brief(),
+		[]string{"2 7 A & B 1.5,-2"}) {
 		t.Errorf("%q %q %v", got.brief(), got.bad, got.end)
 	}
 }
@@ -118,16 +127,19 @@ func TestSheets(t *testing.T) {
 		}
 		read, others := r.Sheets()
 		got := drain(t, r)
-		if read != want || slices.Contains(others, want) || r.Format() != Excel || len(got.rows) != 1 || string(got.rows[0].Store.ID) != want {
+		if read != want || slices.Contains(others, want) || r.Format() != Excel || len(got.rows) != 1 ||
+			string(got.rows[0].Store.ID) != want {
 			t.Errorf("sheet %q is %q beside %q: %q %q", sheet, read, others, got.brief(), got.bad)
 		}
 	}
 	for _, sheet := range []string{"France", "4", "0"} {
-		if _, err := NewReader(bytes.NewReader(file), Options{Sheet: sheet}); err == nil || !strings.Contains(err.Error(), `the sheets are "Sheet1", "Germany", "2"`) {
+		if _, err := NewReader(bytes.NewReader(file), Options{Sheet: sheet}); err == nil ||
+			!strings.Contains(err.Error(), `the sheets are "Sheet1", "Germany", "2"`) {
 			t.Errorf("sheet %q: %v", sheet, err)
 		}
 	}
-	if _, err := NewReader(bytes.NewReader(file), Options{Sheet: "1"}); err == nil || !strings.Contains(err.Error(), `sheet "Sheet1": no column for`) {
+	if _, err := NewReader(bytes.NewReader(file), Options{Sheet: "1"}); err == nil ||
+		!strings.Contains(err.Error(), `sheet "Sheet1": no column for`) {
 		t.Errorf("a sheet without a table: %v", err)
 	}
 }
@@ -148,11 +160,14 @@ func TestFormulas(t *testing.T) {
 			return regexp.MustCompile(`</f>(<v>[^<]*</v>)?`).ReplaceAllString(s, "</f>"+value)
 		})
 	}
-	if got := read(t, bytes.NewReader(calculated("<v>7</v>")), Options{}); !slices.Equal(got.brief(), []string{"2 a A 7,2", "3 b 7 1,2"}) {
+	if got := read(t, bytes.NewReader(calculated("<v>7</v>")), Options{}); !slices.Equal(got.brief(),
+		[]string{"2 a A 7,2", "3 b 7 1,2"}) {
 		t.Errorf("%q %q", got.brief(), got.bad)
 	}
 	got := read(t, bytes.NewReader(calculated("")), Options{})
-	if len(got.bad) != 2 || !strings.HasPrefix(got.bad[0], "line 2: column 3 has a formula that was never calculated; open the workbook in Excel and save it") {
+	if len(got.bad) != 2 ||
+		!strings.HasPrefix(got.bad[0],
+			"line 2: column 3 has a formula that was never calculated; open the workbook in Excel and save it") {
 		t.Errorf("%q %q", got.brief(), got.bad)
 	}
 }
@@ -192,10 +207,12 @@ func TestFailedFormulas(t *testing.T) {
 		row(t, f, "Sheet1", "A3", "b", "E", 1, 2, "5")
 	})
 	file = edited(t, file, "xl/worksheets/sheet1.xml", func(s string) string {
-		return regexp.MustCompile(`(<c r="(?:E2|B3)"[^>]*) t="s"><v>[0-9]+</v>`).ReplaceAllString(s, `$1 t="e"><f>X()</f><v>#N/A</v>`)
+		return regexp.MustCompile(`(<c r="(?:E2|B3)"[^>]*) t="s"><v>[0-9]+</v>`).ReplaceAllString(s,
+			`$1 t="e"><f>X()</f><v>#N/A</v>`)
 	})
 	got := read(t, bytes.NewReader(file), Options{})
-	if len(got.rows) != 1 || got.rows[0].Store.Phone != "" || len(got.rows[0].Notes) != 1 || len(got.bad) != 1 || !strings.HasPrefix(got.bad[0], "line 3 (store b): name: #N/A is what a spreadsheet shows") {
+	if len(got.rows) != 1 || got.rows[0].Store.Phone != "" || len(got.rows[0].Notes) != 1 || len(got.bad) != 1 ||
+		!strings.HasPrefix(got.bad[0], "line 3 (store b): name: #N/A is what a spreadsheet shows") {
 		t.Errorf("%+v %q", got.rows, got.bad)
 	}
 }
@@ -321,13 +338,20 @@ func TestArchives(t *testing.T) {
 	}{
 		{[]string{"stores.csv", store}, ""},
 		{[]string{"stores/", "", "stores/list.csv", store, "__MACOSX/stores/._list.csv", "x", "README.txt", "x"}, ""},
-		{[]string{"doc.kml", kmlHead + "<Placemark><name>A</name><Point><coordinates>2,1</coordinates></Point></Placemark></Document></kml>", "images/icon-1.png", "x"}, ""},
+		{[]string{
+			"doc.kml",
+			kmlHead +
+				"<Placemark><name>A</name><Point><coordinates>2,1</coordinates></Point></Placemark></Document></kml>",
+			"images/icon-1.png", "x",
+		}, ""},
 		{[]string{"a.csv", store, "b.csv", store}, `the archive holds several files: "a.csv", "b.csv"; unpack it`},
 		{[]string{"s.shp", "x", "s.dbf", "x", "s.prj", "x"}, "a shapefile; export the layer as GeoJSON"},
-		{[]string{"mimetype", "application/vnd.oasis.opendocument.spreadsheet", "content.xml", "<x/>"}, "an OpenDocument file; open it and save it as .xlsx"},
+		{[]string{"mimetype", "application/vnd.oasis.opendocument.spreadsheet", "content.xml", "<x/>"},
+			"an OpenDocument file; open it and save it as .xlsx"},
 		{[]string{"Index/Document.iwa", "x"}, "a Numbers file; export it as Excel or CSV"},
 		{[]string{"xl/workbook.bin", "x"}, ".xlsb"},
-		{[]string{"word/document.xml", "x", "_rels/.rels", `<Relationships><Relationship Id="r" Type="http://x/officeDocument" Target="word/document.xml"/></Relationships>`}, "a Word document"},
+		{[]string{"word/document.xml", "x", "_rels/.rels", `<Relationships><Relationship Id="r" ` +
+			`Type="http://x/officeDocument" Target="word/document.xml"/></Relationships>`}, "a Word document"},
 		{[]string{"list.pdf", "%PDF-1.4"}, `"list.pdf" in the archive: the data is a PDF`},
 		{nil, "the archive is empty"},
 	} {
@@ -344,17 +368,22 @@ func TestArchives(t *testing.T) {
 
 func TestCellFormats(t *testing.T) {
 	for _, c := range []struct{ format, number, want string }{
-		{"General", "100001", "100001"}, {"General", "1.00001E5", "100001"}, {"General", "1.2345678901234E+16", "12345678901234000"}, {"General", "42.300000000000004", "42.3"},
-		{"0.00", "42.3503", "42.3503"}, {"#,##0", "12345", "12345"}, {"00000", "2116", "02116"}, {"00000-0000", "21161234", "02116-1234"}, {`"PB-"000`, "7", "PB-007"}, {"000", "1234", "1234"},
-		{"hh:mm", "0.375", "09:00"}, {"h:mm AM/PM", "0.70833333333333337", "17:00"}, {"h:mm", "1", "00:00"}, {"[h]:mm", "1", "24:00"}, {"[$-F400]h:mm:ss AM/PM", "0.5001", "12:00:09"},
-		{"dd.mm.yyyy", "46023", "2026-01-01"}, {"dd/mm/yyyy hh:mm", "46023.375", "2026-01-01 09:00"}, {"dd/mm/yyyy hh:mm", "0.375", "09:00"}, {"mmm", "46023", "2026-01-01"},
+		{"General", "100001", "100001"}, {"General", "1.00001E5", "100001"},
+		{"General", "1.2345678901234E+16", "12345678901234000"}, {"General", "42.300000000000004", "42.3"},
+		{"0.00", "42.3503", "42.3503"}, {"#,##0", "12345", "12345"}, {"00000", "2116", "02116"},
+		{"00000-0000", "21161234", "02116-1234"}, {`"PB-"000`, "7", "PB-007"}, {"000", "1234", "1234"},
+		{"hh:mm", "0.375", "09:00"}, {"h:mm AM/PM", "0.70833333333333337", "17:00"}, {"h:mm", "1", "00:00"},
+		{"[h]:mm", "1", "24:00"}, {"[$-F400]h:mm:ss AM/PM", "0.5001", "12:00:09"},
+		{"dd.mm.yyyy", "46023", "2026-01-01"}, {"dd/mm/yyyy hh:mm", "46023.375", "2026-01-01 09:00"},
+		{"dd/mm/yyyy hh:mm", "0.375", "09:00"}, {"mmm", "46023", "2026-01-01"},
 		{`0" stores"`, "5", "5"}, {"@", "5", "5"}, {"General", "abc", "abc"}, {"[Red]0;[Blue]0", "5", "5"},
 	} {
 		if got := parseCellFormat(c.format).show(c.number, 0); got != c.want {
 			t.Errorf("%s in %q is %q, want %q", c.number, c.format, got, c.want)
 		}
 	}
-	if got := builtinFormat(14).show("44561", 1462); got != time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC).Format(time.DateOnly) {
+	if got := builtinFormat(14).show("44561", 1462); got != time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC).
+		Format(time.DateOnly) {
 		t.Errorf("a date counted from 1904 is %s", got)
 	}
 }

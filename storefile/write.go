@@ -59,7 +59,8 @@ func (w *Writer) Close() error {
 const byteOrderMark = "\ufeff"
 
 // written are the columns of a CSV, by their first usual names. The house number is part of the street.
-var written = []string{"id", "name", "brand", "lat", "lng", "street", "city", "state", "postcode", "country", "timezone",
+var written = []string{"id", "name", "brand", "lat", "lng", "street", "city", "state", "postcode",
+	"country", "timezone",
 	"hours", "tags", "phone", "service_s"}
 
 func (w *Writer) beginCSV(separator string) error {

@@ -31,17 +31,21 @@ func writeAll(t *testing.T, f Format, separator string, stores ...shortline.Stor
 
 func TestWrittenFiles(t *testing.T) {
 	store := shortline.Store{ID: "b-1", Name: "Bäckerei <Kiefer>", Brand: "=1+1", Lat: 47.3769, Lng: -8.5,
-		Address: &shortline.Address{Street: "Rue \"A\", 5", Country: "CH"}, Phone: "+41 44 123", Tags: []string{"wifi", "wc"},
+		Address: &shortline.Address{Street: "Rue \"A\", 5", Country: "CH"}, Phone: "+41 44 123",
+		Tags:     []string{"wifi", "wc"},
 		Timezone: "Europe/Zurich", TimezoneDerived: true, ServiceS: 33.5, ServiceLearned: true}
 	for _, tc := range []struct {
 		format    Format
 		separator string
 		want      string
 	}{
-		{CSV, "", byteOrderMark + `id,name,brand,lat,lng,street,city,state,postcode,country,timezone,hours,tags,phone,service_s
+		{CSV, "",
+			byteOrderMark +
+				`id,name,brand,lat,lng,street,city,state,postcode,country,timezone,hours,tags,phone,service_s
 b-1,Bäckerei <Kiefer>,'=1+1,47.3769,-8.5,"Rue ""A"", 5",,,,CH,,,wc;wifi,'+41 44 123,
 `},
-		{NDJSON, "", `{"id":"b-1","name":"Bäckerei <Kiefer>","brand":"=1+1","lat":47.3769,"lng":-8.5,"address":{"street":"Rue \"A\", 5","country":"CH"},"tags":["wc","wifi"],"phone":"+41 44 123"}
+		{NDJSON, "",
+			`{"id":"b-1","name":"Bäckerei <Kiefer>","brand":"=1+1","lat":47.3769,"lng":-8.5,"address":{"street":"Rue \"A\", 5","country":"CH"},"tags":["wc","wifi"],"phone":"+41 44 123"}
 `},
 		{GeoJSON, "", `{"type":"FeatureCollection","features":[
 {"type":"Feature","geometry":{"type":"Point","coordinates":[-8.5,47.3769]},"properties":{"id":"b-1","name":"Bäckerei <Kiefer>","brand":"=1+1","street":"Rue \"A\", 5","country":"CH","tags":["wc","wifi"],"phone":"+41 44 123"}}
@@ -80,7 +84,8 @@ func TestProtect(t *testing.T) {
 
 // anyStore makes a valid store of the texts that files have trouble with.
 func anyStore(r *rand.Rand, id string) shortline.Store {
-	pieces := []string{"=", "+", "-", "@", "'", "\"", ",", ";", "|", "[", "]", "\\", " ", "  ", "1", "07", "1e5", "ß", "東", "\u00a0", "\u200b",
+	pieces := []string{"=", "+", "-", "@", "'", "\"", ",", ";", "|", "[", "]", "\\", " ", "  ", "1", "07", "1e5", "ß",
+		"東", "\u00a0", "\u200b",
 		"<&>", "null", "n/a", "true", "#", "sep=", "a", "B", "/", ".", "🥐", "\ufeff", "́"}
 	text := func() string {
 		var b strings.Builder
@@ -90,10 +95,14 @@ func anyStore(r *rand.Rand, id string) shortline.Store {
 		return b.String()
 	}
 	pick := func(s ...string) string { return s[r.IntN(len(s))] }
-	s := shortline.Store{ID: shortline.StoreID(id), Name: "x" + text(), Brand: text(), Lat: r.Float64()*180 - 90, Lng: r.Float64()*360 - 180,
-		Address: &shortline.Address{Street: text(), City: text(), State: text(), Postcode: text(), Country: pick("", "DE", "Germany", text())},
-		Phone:   text(), Timezone: pick("", "Europe/Berlin", "America/New_York", "Etc/UTC"),
-		Hours: pick("", "24/7", "Mo-Fr 08:00-18:00; Sa 09:00-13:00", "Mo-Su,PH 08:00-20:00", "Fr-Sa 22:00-02:00; PH off")}
+	s := shortline.Store{ID: shortline.StoreID(id), Name: "x" + text(), Brand: text(), Lat: r.Float64()*180 - 90,
+		Lng: r.Float64()*360 - 180,
+		Address: &shortline.Address{
+			Street: text(), City: text(), State: text(), Postcode: text(), Country: pick("", "DE", "Germany", text()),
+		},
+		Phone: text(), Timezone: pick("", "Europe/Berlin", "America/New_York", "Etc/UTC"),
+		Hours: pick("", "24/7", "Mo-Fr 08:00-18:00; Sa 09:00-13:00", "Mo-Su,PH 08:00-20:00",
+			"Fr-Sa 22:00-02:00; PH off")}
 	if name := text(); strings.TrimSpace(name) != "" && r.IntN(2) == 0 {
 		s.Name = name
 	}
@@ -127,14 +136,16 @@ func TestWrittenStoresComeBack(t *testing.T) {
 	}{{CSV, ""}, {CSV, ";"}, {CSV, "\t"}, {NDJSON, ""}, {GeoJSON, ""}} {
 		got := read(t, strings.NewReader(writeAll(t, tc.format, tc.separator, stores...)), Options{Format: tc.format})
 		if len(got.bad) > 0 || got.end != nil || len(got.rows) != len(stores) {
-			t.Errorf("%s %q, seed %d: %d of %d rows, bad %.3q, ended with %v", tc.format, tc.separator, seed, len(got.rows), len(stores), got.bad, got.end)
+			t.Errorf("%s %q, seed %d: %d of %d rows, bad %.3q, ended with %v",
+				tc.format, tc.separator, seed, len(got.rows), len(stores), got.bad, got.end)
 			continue
 		}
 		different := 0
 		for i, row := range got.rows {
 			if !row.Store.Equal(&stores[i]) {
 				if different++; different <= 3 {
-					t.Errorf("%s %q, seed %d: wrote\n%+v %+v, read\n%+v %+v", tc.format, tc.separator, seed, stores[i], stores[i].Address, row.Store, row.Store.Address)
+					t.Errorf("%s %q, seed %d: wrote\n%+v %+v, read\n%+v %+v",
+						tc.format, tc.separator, seed, stores[i], stores[i].Address, row.Store, row.Store.Address)
 				}
 			}
 		}

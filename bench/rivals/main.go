@@ -70,7 +70,8 @@ func run(ctx context.Context, args []string) error {
 			return err
 		}
 		defer func() { _ = node.Shutdown(context.Background()) }()
-		mux.Handle("/v1/live", centrifuge.NewWebsocketHandler(node, centrifuge.WebsocketConfig{ReadBufferSize: 512, WriteBufferSize: 512, UseWriteBufferPool: true}))
+		mux.Handle("/v1/live", centrifuge.NewWebsocketHandler(node,
+			centrifuge.WebsocketConfig{ReadBufferSize: 512, WriteBufferSize: 512, UseWriteBufferPool: true}))
 		p = channels{node}
 	default:
 		return fmt.Errorf("%q is neither gorilla nor centrifuge", *kind)
@@ -126,8 +127,9 @@ func update(ctx context.Context, p publisher, stores int, rate, hot *atomic.Int6
 
 func publish(p publisher, store int) {
 	now := time.Now()
-	p.publish(store, fmt.Appendf(nil, `{"event":"queue","id":"%d","length":%d,"wait_s":315,"wait_high_s":480,"updated_at":"%s"}`,
-		store, now.UnixMicro()%1_000_000, now.UTC().Format("2006-01-02T15:04:05.000Z")))
+	p.publish(store,
+		fmt.Appendf(nil, `{"event":"queue","id":"%d","length":%d,"wait_s":315,"wait_high_s":480,"updated_at":"%s"}`,
+			store, now.UnixMicro()%1_000_000, now.UTC().Format("2006-01-02T15:04:05.000Z")))
 }
 
 // channels publishes to centrifuge's channels, one a store.

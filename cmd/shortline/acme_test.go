@@ -41,7 +41,10 @@ func pebble(t *testing.T, httpPort, tlsPort int) (http.Handler, *ca.CAImpl) {
 	names := &dns.Server{Listener: l, Handler: dns.HandlerFunc(func(w dns.ResponseWriter, q *dns.Msg) {
 		m := new(dns.Msg).SetReply(q)
 		if q.Question[0].Qtype == dns.TypeA {
-			m.Answer = []dns.RR{&dns.A{Hdr: dns.RR_Header{Name: q.Question[0].Name, Rrtype: dns.TypeA, Class: dns.ClassINET}, A: net.IPv4(127, 0, 0, 1)}}
+			m.Answer = []dns.RR{
+				&dns.A{Hdr: dns.RR_Header{Name: q.Question[0].Name, Rrtype: dns.TypeA, Class: dns.ClassINET},
+					A: net.IPv4(127, 0, 0, 1)},
+			}
 		}
 		_ = w.WriteMsg(m)
 	})}
@@ -52,7 +55,8 @@ func pebble(t *testing.T, httpPort, tlsPort int) (http.Handler, *ca.CAImpl) {
 	quiet := log.New(io.Discard, "", 0)
 	store := db.NewMemoryStore()
 	authority := ca.New(quiet, store, "", "ecdsa", 0, 1, map[string]ca.Profile{"default": {}})
-	front := wfe.New(quiet, store, va.New(quiet, httpPort, tlsPort, false, l.Addr().String(), store), authority, []string{"authority.test"}, false, false, 0, 0)
+	front := wfe.New(quiet, store, va.New(quiet, httpPort, tlsPort, false, l.Addr().String(), store), authority,
+		[]string{"authority.test"}, false, false, 0, 0)
 	return front.Handler(), authority
 }
 
@@ -74,14 +78,17 @@ func TestCertificateByACME(t *testing.T) {
 	for _, by := range []string{"tls-alpn-01", "http-01"} {
 		t.Run(by, func(t *testing.T) {
 			var handler atomic.Pointer[http.Handler]
-			directory := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { (*handler.Load()).ServeHTTP(w, r) }))
+			directory := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				(*handler.Load()).ServeHTTP(w, r)
+			}))
 			t.Cleanup(directory.Close)
 			dir := t.TempDir()
 			trusted := filepath.Join(dir, "acme-ca.pem")
 			if err := durable.WriteFile(trusted, pemOf(directory.Certificate())); err != nil {
 				t.Fatal(err)
 			}
-			args := []string{"--acme-domain", acmeName, "--acme-directory", directory.URL + wfe.DirectoryPath, "--acme-ca", trusted}
+			args := []string{"--acme-domain", acmeName, "--acme-directory", directory.URL + wfe.DirectoryPath,
+				"--acme-ca", trusted}
 			if by == "http-01" {
 				args = append(args, "--http-listen", "127.0.0.1:0")
 			}
@@ -103,7 +110,10 @@ func TestCertificateByACME(t *testing.T) {
 			roots := x509.NewCertPool()
 			roots.AddCert(authority.GetRootCert(0).Cert)
 			get := func() (*http.Response, error) {
-				c := &http.Client{Timeout: time.Minute, Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}, DisableKeepAlives: true, DialContext: onLoopback(tlsPort)}}
+				c := &http.Client{
+					Timeout: time.Minute, Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots},
+						DisableKeepAlives: true, DialContext: onLoopback(tlsPort)},
+				}
 				return c.Get("https://" + acmeName + "/healthz")
 			}
 			var serial string
@@ -120,7 +130,8 @@ func TestCertificateByACME(t *testing.T) {
 				}
 			}
 			p.stop()
-			again := start(t, filepath.Join(dir, "data"), append(args, "--listen", net.JoinHostPort("127.0.0.1", strconv.Itoa(tlsPort)))...)
+			again := start(t, filepath.Join(dir, "data"),
+				append(args, "--listen", net.JoinHostPort("127.0.0.1", strconv.Itoa(tlsPort)))...)
 			res, err := get()
 			if err != nil {
 				t.Fatal(err)

@@ -49,7 +49,8 @@ func newCACommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{Use: "ca", Short: "make certificates between nodes", Long: caHelp, Args: cobra.NoArgs}
 	var dir string
 	cmd.PersistentFlags().StringVar(&dir, "ca-dir", "shortline-ca", "`folder` of the authority")
-	cmd.AddCommand(newCAInitCommand(a, &dir), newCAIssueCommand(a, &dir), newCARotateCommand(a, &dir), newCARevokeCommand(a, &dir))
+	cmd.AddCommand(newCAInitCommand(a, &dir), newCAIssueCommand(a, &dir), newCARotateCommand(a, &dir),
+		newCARevokeCommand(a, &dir))
 	return cmd
 }
 
@@ -61,7 +62,8 @@ func newCAInitCommand(a *app, dir *string) *cobra.Command {
 			if _, err := pki.Init(*dir, deployment, time.Now()); err != nil {
 				return fmt.Errorf("ca init: %w", err)
 			}
-			_, err := fmt.Fprintf(a.stdout, "%s\nNext: shortline ca issue REGION/NODE\n", filepath.Join(*dir, pki.BundleFile))
+			_, err := fmt.Fprintf(a.stdout, "%s\nNext: shortline ca issue REGION/NODE\n",
+				filepath.Join(*dir, pki.BundleFile))
 			return err
 		},
 	}
@@ -73,12 +75,14 @@ func newCAIssueCommand(a *app, dir *string) *cobra.Command {
 	var out string
 	var days int
 	cmd := &cobra.Command{
-		Use: "issue REGION/NODE...", Short: "make certificates for nodes, agents and witnesses", Args: cobra.MinimumNArgs(1),
+		Use: "issue REGION/NODE...", Short: "make certificates for nodes, agents and witnesses",
+		Args: cobra.MinimumNArgs(1),
 		Long: `Makes a certificate and a key for each name, REGION-NODE.pem and REGION-NODE.key in
 --out, both of mode 0600, and ca.pem beside them. What is there already is
 replaced. The region must be that of the node's --region; the node's own name is
 for people and logs.`,
-		Example: "  shortline ca issue us-east/node-1 us-east/db eu-west/node-1 eu-west/db\n  shortline ca issue witness/witness --days 90",
+		Example: "  shortline ca issue us-east/node-1 us-east/db eu-west/node-1 eu-west/db\n" +
+			"  shortline ca issue witness/witness --days 90",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if days < 1 || days > 3650 {
 				return usagef(cmd, "--days %d is not between 1 and 3650", days)
@@ -86,8 +90,10 @@ for people and logs.`,
 			var names []pki.Name
 			for _, arg := range args {
 				region, node, ok := strings.Cut(arg, "/")
-				if !ok || region == "" || node == "" || strings.Trim(region+node, nameLetters) != "" || strings.Trim(region+node, ".") == "" {
-					return usagef(cmd, "%q is no name such as us-east/node-1, of letters, digits, '-', '_' and '.'", arg)
+				if !ok || region == "" || node == "" || strings.Trim(region+node, nameLetters) != "" ||
+					strings.Trim(region+node, ".") == "" {
+					return usagef(cmd, "%q is no name such as us-east/node-1, of letters, digits, '-', '_' and '.'",
+						arg)
 				}
 				names = append(names, pki.Name{Region: region, Node: node})
 			}
@@ -112,7 +118,9 @@ for people and logs.`,
 						return fmt.Errorf("ca issue: %w", err)
 					}
 				}
-				if _, err := fmt.Fprintf(a.stdout, "--cluster-tls-ca %s --cluster-tls-cert %s.pem --cluster-tls-key %s.key\n", filepath.Join(out, pki.BundleFile), base, base); err != nil {
+				if _, err := fmt.Fprintf(a.stdout,
+					"--cluster-tls-ca %s --cluster-tls-cert %s.pem --cluster-tls-key %s.key\n",
+					filepath.Join(out, pki.BundleFile), base, base); err != nil {
 					return err
 				}
 			}
@@ -152,7 +160,8 @@ func newCARotateCommand(a *app, dir *string) *cobra.Command {
 			return err
 		},
 	}
-	cmd.Flags().BoolVar(&finish, "finish", false, "end the old authority, once every node has a certificate of the new one")
+	cmd.Flags().BoolVar(&finish, "finish", false,
+		"end the old authority, once every node has a certificate of the new one")
 	return cmd
 }
 
@@ -203,11 +212,13 @@ func newCARevokeCommand(a *app, dir *string) *cobra.Command {
 			if err := ca.Revoke(serials, time.Duration(days)*24*time.Hour, time.Now()); err != nil {
 				return fmt.Errorf("ca revoke: %w", err)
 			}
-			_, err = fmt.Fprintf(a.stdout, "%s\nNext: copy it to every node, as its --cluster-tls-crl\n", filepath.Join(*dir, pki.RevokedFile))
+			_, err = fmt.Fprintf(a.stdout, "%s\nNext: copy it to every node, as its --cluster-tls-crl\n",
+				filepath.Join(*dir, pki.RevokedFile))
 			return err
 		},
 	}
 	cmd.Flags().IntVar(&days, "days", int(pki.ListLife/(24*time.Hour)), "for how many `days` the list is valid")
-	cmd.Flags().StringSliceVar(&numbers, "serial", nil, "serial `number`, hexadecimal, of a certificate whose file is gone")
+	cmd.Flags().StringSliceVar(&numbers, "serial", nil,
+		"serial `number`, hexadecimal, of a certificate whose file is gone")
 	return cmd
 }

@@ -37,8 +37,10 @@ func newConfigCommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{Use: "config", Short: "look at settings"}
 	var output string
 	check := &cobra.Command{
-		Use: "check [serve|db] [-- FLAGS]", Short: "say what is wrong with the settings of serve or db", Long: configCheckHelp,
-		Example: "  shortline config check --config /etc/shortline/serve.yaml\n  shortline config check db --config /etc/shortline/db.yaml\n  shortline config check serve -- --listen :8080 --region eu-west",
+		Use: "check [serve|db] [-- FLAGS]", Short: "say what is wrong with the settings of serve or db",
+		Long: configCheckHelp,
+		Example: "  shortline config check --config /etc/shortline/serve.yaml\n  shortline config check db --config " +
+			"/etc/shortline/db.yaml\n  shortline config check serve -- --listen :8080 --region eu-west",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			s, err := a.subject(cmd, args, output)
 			if err != nil {
@@ -169,7 +171,8 @@ func (a *app) strayVariables(root *cobra.Command) (found findings) {
 }
 
 // secretFlags are settings that nobody else should read.
-var secretFlags = []string{"postgres", "postgres-replica", "postgres-owner", "cluster-key", "gossip-key", "redis-password", "db-password", "db-writer-dsn"}
+var secretFlags = []string{"postgres", "postgres-replica", "postgres-owner", "cluster-key", "gossip-key",
+	"redis-password", "db-password", "db-writer-dsn"}
 
 // openSecrets tells of secrets on the command line, and in a settings file that everybody may read.
 func (s *subject) openSecrets(cmd *cobra.Command) (found findings) {
@@ -178,8 +181,12 @@ func (s *subject) openSecrets(cmd *cobra.Command) (found findings) {
 		if onLine(name) == nil {
 			continue
 		}
-		if slices.ContainsFunc(s.flags, func(arg string) bool { return arg == "--"+name || strings.HasPrefix(arg, "--"+name+"=") }) {
-			found.add("secrets", warn, "set "+envName(name)+" instead, or a line in a file that only the service may read", "--%s on a command line is seen by every user of the machine", name)
+		if slices.ContainsFunc(s.flags, func(arg string) bool {
+			return arg == "--"+name || strings.HasPrefix(arg, "--"+name+"=")
+		}) {
+			found.add("secrets", warn,
+				"set "+envName(name)+" instead, or a line in a file that only the service may read",
+				"--%s on a command line is seen by every user of the machine", name)
 		}
 	}
 	if s.config == "" {
@@ -195,7 +202,8 @@ func (s *subject) openSecrets(cmd *cobra.Command) (found findings) {
 	}
 	for line := range strings.Lines(string(text)) {
 		if name, _, ok := strings.Cut(line, ":"); ok && slices.Contains(secretFlags, strings.TrimSpace(name)) {
-			found.add("secrets", warn, "chmod 600 "+shellQuote(s.config), "%s has %s and is readable for others", s.config, strings.TrimSpace(name))
+			found.add("secrets", warn, "chmod 600 "+shellQuote(s.config), "%s has %s and is readable for others",
+				s.config, strings.TrimSpace(name))
 			return found
 		}
 	}
@@ -265,9 +273,11 @@ func (s *subject) reach(ctx context.Context, found *findings) {
 		case errs[i] == nil:
 			found.add("reach --"+f.setting, fine, "", "%s answers", f.addr)
 		case errors.As(errs[i], &dns):
-			found.add("reach --"+f.setting, warn, "correct the name, or the machine's resolver", "%s: the name %s is not known", f.addr, dns.Name)
+			found.add("reach --"+f.setting, warn, "correct the name, or the machine's resolver",
+				"%s: the name %s is not known", f.addr, dns.Name)
 		default:
-			found.add("reach --"+f.setting, warn, "start what listens there, open the network, or correct the address", "%s does not answer: %v", f.addr, errors.Unwrap(errs[i]))
+			found.add("reach --"+f.setting, warn, "start what listens there, open the network, or correct the address",
+				"%s does not answer: %v", f.addr, errors.Unwrap(errs[i]))
 		}
 	}
 }

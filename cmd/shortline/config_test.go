@@ -70,10 +70,14 @@ func TestSettingsPrecedence(t *testing.T) {
 	}{
 		{"default", "", "", nil, func(s settings) bool { return s.listen == "default" && s.tags[0] == "default" }},
 		{"file", "", "listen: file", nil, func(s settings) bool { return s.listen == "file" }},
-		{"environment over file", "", "listen: file", env("SHORTLINE_LISTEN", "env"), func(s settings) bool { return s.listen == "env" }},
-		{"flag over all", "--listen flag", "listen: file", env("SHORTLINE_LISTEN", "env"), func(s settings) bool { return s.listen == "flag" }},
-		{"a flag with its default is a flag", "--listen default", "listen: file", env("SHORTLINE_LISTEN", "env"), func(s settings) bool { return s.listen == "default" }},
-		{"an empty variable is none", "", "listen: file", env("SHORTLINE_LISTEN", ""), func(s settings) bool { return s.listen == "file" }},
+		{"environment over file", "", "listen: file", env("SHORTLINE_LISTEN", "env"),
+			func(s settings) bool { return s.listen == "env" }},
+		{"flag over all", "--listen flag", "listen: file", env("SHORTLINE_LISTEN", "env"),
+			func(s settings) bool { return s.listen == "flag" }},
+		{"a flag with its default is a flag", "--listen default", "listen: file", env("SHORTLINE_LISTEN", "env"),
+			func(s settings) bool { return s.listen == "default" }},
+		{"an empty variable is none", "", "listen: file", env("SHORTLINE_LISTEN", ""),
+			func(s settings) bool { return s.listen == "file" }},
 		{"dashes", "", "", env("SHORTLINE_WRITE_HOLD", "3s"), func(s settings) bool { return s.wait == 3*time.Second }},
 		{"kinds", "", "nodes: 3\nwrite-hold: 2m\ndemo: true\nrate: 0.5\n", nil,
 			func(s settings) bool { return s.nodes == 3 && s.wait == 2*time.Minute && s.demo && s.rate == .5 }},
@@ -88,10 +92,13 @@ func TestSettingsPrecedence(t *testing.T) {
 			func(s settings) bool {
 				return strings.Join(s.tags, "|") == "b|c,d" && strings.Join(s.cors, "|") == "x|y"
 			}},
-		{"a list flag is not added to", "--tag f", "tag: [a]", env("SHORTLINE_TAG", "b"), func(s settings) bool { return strings.Join(s.tags, "|") == "f" }},
-		{"a setting of another command", "", "elsewhere: x\nnodes: 2", nil, func(s settings) bool { return s.nodes == 2 }},
+		{"a list flag is not added to", "--tag f", "tag: [a]", env("SHORTLINE_TAG", "b"),
+			func(s settings) bool { return strings.Join(s.tags, "|") == "f" }},
+		{"a setting of another command", "", "elsewhere: x\nnodes: 2", nil,
+			func(s settings) bool { return s.nodes == 2 }},
 		{"an empty file", "", "# nothing\n", nil, func(s settings) bool { return s.listen == "default" }},
-		{"an anchor", "", "listen: &x a\ncors: *x", nil, func(s settings) bool { return s.listen == "a" && s.cors[0] == "a" }},
+		{"an anchor", "", "listen: &x a\ncors: *x", nil,
+			func(s settings) bool { return s.listen == "a" && s.cors[0] == "a" }},
 	} {
 		s, err := load(t, tc.args, tc.yaml, tc.env)
 		if err != nil || !tc.want(s) {
@@ -106,12 +113,15 @@ func TestWrongSettingsTellTheirPlace(t *testing.T) {
 		env  map[string]string
 		want []string
 	}{
-		{"nodes: 1\nlistn: x", nil, []string{`config.yaml line 2: there is no setting "listn"; did you mean "listen"?`}},
+		{"nodes: 1\nlistn: x", nil,
+			[]string{`config.yaml line 2: there is no setting "listn"; did you mean "listen"?`}},
 		{"write_hold: 1s", nil, []string{`line 1: there is no setting "write_hold"; did you mean "write-hold"?`}},
 		{"zzzzzzzz: x", nil, []string{`there is no setting "zzzzzzzz"; settings are named like the flags`}},
 		{"config: x", nil, []string{`there is no setting "config"`}},
 		{"nodes: many", nil, []string{`config.yaml line 1: nodes: "many" is not a whole number`}},
-		{"\ndemo: yes please\nwrite-hold: 10", nil, []string{`line 2: demo: "yes please" is not true or false`, `line 3: write-hold: "10" is not a duration such as 10s`}},
+		{"\ndemo: yes please\nwrite-hold: 10", nil,
+			[]string{`line 2: demo: "yes please" is not true or false`,
+				`line 3: write-hold: "10" is not a duration such as 10s`}},
 		{"listen: [a, b]", nil, []string{`line 1: listen: takes one value, not a list`}},
 		{"listen: {a: b}", nil, []string{`listen must be a single value or a list`}},
 		{"listen:", nil, []string{`listen has no value`}},
@@ -119,7 +129,8 @@ func TestWrongSettingsTellTheirPlace(t *testing.T) {
 		{"- a", nil, []string{`line 1: expected settings such as`}},
 		{"a: b: c", nil, []string{"config.yaml: yaml:"}},
 		{"nodes: 1\n---\nnodes: 2", nil, []string{"second YAML document"}},
-		{"", map[string]string{"SHORTLINE_NODES": "x", "SHORTLINE_RATE": "y"}, []string{`SHORTLINE_NODES: "x" is not a whole number`, `; SHORTLINE_RATE: "y" is not a number`}},
+		{"", map[string]string{"SHORTLINE_NODES": "x", "SHORTLINE_RATE": "y"},
+			[]string{`SHORTLINE_NODES: "x" is not a whole number`, `; SHORTLINE_RATE: "y" is not a number`}},
 		{"", map[string]string{"SHORTLINE_CONFIG": "nosuch.yaml"}, []string{"nosuch.yaml: no such file"}},
 		{"", map[string]string{"SHORTLINE_TAG": `a"b`}, []string{"SHORTLINE_TAG: ", "not a list with commas"}},
 	} {

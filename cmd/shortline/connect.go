@@ -43,7 +43,8 @@ func newTarget(a *app, flags *pflag.FlagSet, writes bool) *target {
 // newAdminTarget binds the flags of a command that talks to the admin API.
 func newAdminTarget(a *app, flags *pflag.FlagSet) *target {
 	t := &target{app: a, writes: true, forAdmin: true, server: defaultServer}
-	flags.StringVar(&t.admin, "admin-server", defaultAdminServer, "base `URL` of the admin API (SHORTLINE_ADMIN_SERVER)")
+	flags.StringVar(&t.admin, "admin-server", defaultAdminServer,
+		"base `URL` of the admin API (SHORTLINE_ADMIN_SERVER)")
 	t.keyFlag(flags)
 	return t
 }

@@ -38,7 +38,8 @@ the other voters before they start again: they are taken in as new ones, and
 refused with what they had.`
 
 func newControlCommand(a *app) *cobra.Command {
-	cmd := &cobra.Command{Use: "control", Short: "back up and restore what the regions agree on", Long: controlHelp, Args: cobra.NoArgs}
+	cmd := &cobra.Command{Use: "control", Short: "back up and restore what the regions agree on", Long: controlHelp,
+		Args: cobra.NoArgs}
 	cmd.AddCommand(newControlBackupCommand(a), newControlRestoreCommand(a))
 	return cmd
 }
@@ -60,7 +61,8 @@ func newControlBackupCommand(a *app) *cobra.Command {
 			if err := writeNew(out, text); err != nil {
 				return fmt.Errorf("write the backup: %w", err)
 			}
-			_, err = fmt.Fprintf(a.stderr, "%s: cluster %s, epoch %d, primary %s, change %d\n", out, view.State.Cluster, view.State.Epoch, view.State.Primary, view.Index)
+			_, err = fmt.Fprintf(a.stderr, "%s: cluster %s, epoch %d, primary %s, change %d\n",
+				out, view.State.Cluster, view.State.Epoch, view.State.Primary, view.Index)
 			return err
 		},
 	}
@@ -84,14 +86,16 @@ func newControlRestoreCommand(a *app) *cobra.Command {
 	var epoch uint64
 	var database bool
 	cmd := &cobra.Command{
-		Use: "restore", Short: "go on with one voter, after the majority is lost for good", Long: controlRestoreHelp, Args: cobra.NoArgs,
+		Use: "restore", Short: "go on with one voter, after the majority is lost for good", Long: controlRestoreHelp,
+		Args:    cobra.NoArgs,
 		Example: "  shortline control restore --data /var/lib/shortline --sole-voter eu-west --reason 'two sites lost'",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			id, err := regions.ParseID(sole)
 			if err != nil {
 				return &usageError{err: fmt.Errorf("--sole-voter: %w", err), command: "shortline control restore"}
 			}
-			cfg := control.RestoreConfig{Cluster: deployment, Dir: filepath.Join(data, "control"), Region: id, From: from, Primary: regions.ID(primary), Epoch: epoch, Database: database,
+			cfg := control.RestoreConfig{Cluster: deployment, Dir: filepath.Join(data, "control"), Region: id,
+				From: from, Primary: regions.ID(primary), Epoch: epoch, Database: database,
 				By: "operator " + a.getenv("USER"), Why: reason, Now: time.Now().UTC()}
 			if err := a.confirmSoleVoter(cmd.Context(), id, confirm); err != nil {
 				return err
@@ -109,13 +113,17 @@ now start this node; empty DATA/control of every other voter before you start it
 	}
 	f := cmd.Flags()
 	f.StringVar(&data, "data", "shortline-data", "data `folder` of the voter that goes on; its node must not run")
-	f.StringVar(&deployment, "deployment", "", "`name` of the deployment, to have it checked; default: what the state says")
+	f.StringVar(&deployment,
+		"deployment", "", "`name` of the deployment, to have it checked; default: what the state says")
 	f.StringVar(&sole, "sole-voter", "", "`region` of the voter that goes on")
 	f.StringVar(&primary, "primary", "", "`region` that is to be primary; default: the one that was")
-	f.Uint64Var(&epoch, "epoch", 0, "begin at least this `epoch`: greater than any that a database knows, where the backup is older than the last failover")
-	f.BoolVar(&database, "database-restored", false, "the primary's database was restored from a backup, too: all others are copied from it, and what it does not have is lost")
+	f.Uint64Var(&epoch, "epoch", 0, "begin at least this `epoch`: greater than any that a database knows, "+
+		"where the backup is older than the last failover")
+	f.BoolVar(&database, "database-restored", false, "the primary's database was restored from a backup, too: "+
+		"all others are copied from it, and what it does not have is lost")
 	f.StringVar(&from, "from", "", "`file` with a backup; default: what the folder has")
-	f.StringVar(&confirm, "confirm", "", "the `region` of --sole-voter again, which says that all other voters are stopped; asked for where it is missing")
+	f.StringVar(&confirm, "confirm", "", "the `region` of --sole-voter again, which says that all other voters are "+
+		"stopped; asked for where it is missing")
 	f.StringVar(&reason, "reason", "", "why, for the history")
 	return cmd
 }
@@ -123,10 +131,13 @@ now start this node; empty DATA/control of every other voter before you start it
 // confirmSoleVoter returns nil once somebody has typed the region's name.
 func (a *app) confirmSoleVoter(_ context.Context, id regions.ID, typed string) error {
 	if typed == "" {
-		_, _ = fmt.Fprintf(a.stderr, "This makes %[1]s decide alone. If another voter still runs, or is started with what it had, there can be two primaries.\nAre all other voters stopped for good? Type the name of the region that goes on (%[1]s): ", id)
+		_, _ = fmt.Fprintf(a.stderr, "This makes %[1]s decide alone. If another voter still runs, "+
+			"or is started with what it had, there can be two primaries.\nAre all other voters stopped for good? Type "+
+			"the name of the region that goes on (%[1]s): ", id)
 		line, err := bufio.NewReader(a.stdin).ReadString('\n')
 		if err != nil && line == "" {
-			return errors.New("nothing was confirmed and nothing changed; type the region's name, or give it with --confirm")
+			return errors.New(
+				"nothing was confirmed and nothing changed; type the region's name, or give it with --confirm")
 		}
 		typed = strings.TrimSpace(line)
 	}

@@ -143,8 +143,10 @@ func TestCrowdHurtsNobody(t *testing.T) {
 	close(stop)
 	<-slow
 	if !t.Failed() {
-		t.Logf("%d connections, half of them idle and half slow: %.1f KiB of the node's memory each; 2,000 requests of four clients: p50 %v, p99 %v, and without them %v, %v; %d slow ones were cut off",
-			open, float64(after-before)/1024/float64(open), among[len(among)/2].Round(10*time.Microsecond), p99(among), alone[len(alone)/2].Round(10*time.Microsecond), p99(alone), c.cuts)
+		t.Logf("%d connections, half of them idle and half slow: %.1f KiB of the node's memory each; "+
+			"2,000 requests of four clients: p50 %v, p99 %v, and without them %v, %v; %d slow ones were cut off",
+			open, float64(after-before)/1024/float64(open), among[len(among)/2].Round(10*time.Microsecond), p99(among),
+			alone[len(alone)/2].Round(10*time.Microsecond), p99(alone), c.cuts)
 	}
 	if stays := f.connections(); stays < many/2 {
 		t.Errorf("of %d idle connections %d are left", many/2, stays)

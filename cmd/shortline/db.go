@@ -74,37 +74,52 @@ func newDBCommand(a *app) *cobra.Command { return dbCommand(a, new(dbSettings)) 
 // dbCommand is the command with its flags bound to s.
 func dbCommand(a *app, s *dbSettings) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "db", Short: "run the database agent: it looks after a region's PostgreSQL", Long: dbHelp, Args: cobra.NoArgs,
+		Use: "db", Short: "run the database agent: it looks after a region's PostgreSQL", Long: dbHelp,
+		Args: cobra.NoArgs,
 		Example: `  shortline db --region us-east --db-init --postgres-listen 10.1.0.5:5432 --db-peer eu-west=10.2.0.5:5432
   shortline db --region eu-west --db-init-from us-east --postgres-listen 10.2.0.5:5432 --db-peer us-east=10.1.0.5:5432`,
 		RunE: func(cmd *cobra.Command, _ []string) error { return a.db(cmd.Context(), s) },
 	}
 	f := cmd.Flags()
 	f.StringVar(&s.region, "region", "local", "`name` of this region")
-	f.StringVar(&s.cfg.Dir, "db-dir", "shortline-db", "`folder` of the agent: what it remembers, the server's log, lost writes")
+	f.StringVar(&s.cfg.Dir,
+		"db-dir", "shortline-db", "`folder` of the agent: what it remembers, the server's log, lost writes")
 	f.StringVar(&s.cfg.Data, "db-data", "", "data `folder` of PostgreSQL (default: data in --db-dir)")
-	f.StringVar(&s.cfg.Bin, "postgres-bin", "", "`folder` of PostgreSQL's programs; default: the version that made the data folder, or the primary's, else the newest")
+	f.StringVar(&s.cfg.Bin, "postgres-bin", "", "`folder` of PostgreSQL's programs; default: the version that made "+
+		"the data folder, or the primary's, else the newest")
 	f.StringVar(&s.cfg.Listen, "postgres-listen", "127.0.0.1:5432", "`address` at which PostgreSQL takes connections")
 	f.StringVar(&s.listen, "agent-listen", "127.0.0.1:8083", "`address` for the control plane's commands")
 	f.StringVar(&s.metrics, "agent-metrics-listen", "", "`address` of /metrics, /livez and /readyz; default: none")
 	clusterFlags(f, &s.clusterKeys, &s.identity)
-	f.StringVar(&s.deployment, "deployment", "shortline", "`name` of the deployment, as nodes have it; looked at with --cluster-tls-cert")
+	f.StringVar(&s.deployment, "deployment", "shortline",
+		"`name` of the deployment, as nodes have it; looked at with --cluster-tls-cert")
 	insecureFlag(f, &s.identity)
-	f.StringToStringVar(&s.peers, "db-peer", nil, "`region=address` of another region's PostgreSQL, as reached from here; once for each")
-	f.StringVar(&s.cfg.Password, "db-password", "", "`password` of replication, the same in every region; better set as SHORTLINE_DB_PASSWORD, or in a file")
-	f.StringVar(&s.cfg.PasswordFile, "db-password-file", "", "`file` of the password of replication, one line, instead of --db-password: read again when it changes")
+	f.StringToStringVar(&s.peers, "db-peer", nil,
+		"`region=address` of another region's PostgreSQL, as reached from here; once for each")
+	f.StringVar(&s.cfg.Password, "db-password", "",
+		"`password` of replication, the same in every region; better set as SHORTLINE_DB_PASSWORD, or in a file")
+	f.StringVar(&s.cfg.PasswordFile, "db-password-file", "",
+		"`file` of the password of replication, one line, instead of --db-password: read again when it changes")
 	f.StringVar(&s.cfg.SSLMode, "db-sslmode", "prefer", "`mode` of TLS to the other regions' PostgreSQL, as in libpq")
 	f.StringVar(&s.cfg.Database, "db-name", "shortline", "`name` of the database")
-	f.StringToStringVar(&s.cfg.Settings, "db-setting", nil, "`name=value` for PostgreSQL, such as shared_buffers=8GB; may be given several times")
+	f.StringToStringVar(&s.cfg.Settings, "db-setting", nil,
+		"`name=value` for PostgreSQL, such as shared_buffers=8GB; may be given several times")
 	f.BoolVar(&s.cfg.Init.Primary, "db-init", false, "make a new database in an empty data folder")
 	f.StringVar(&s.from, "db-init-from", "", "make an empty data folder a copy of this `region`'s")
-	f.StringVar(&s.sqlFile, "db-init-sql", "", "`file` of SQL to run once in the new database as its superuser, instead of the store's grants.sql: the roles shortline_owner, shortline_writer and shortline_reader, with their passwords")
-	f.BoolVar(&s.cfg.Alone, "db-alone", false, "there is one region and no control plane: a primary need not be confirmed after a start")
+	f.StringVar(&s.sqlFile, "db-init-sql", "", "`file` of SQL to run once in the new database as its superuser, "+
+		"instead of the store's grants.sql: the roles shortline_owner, shortline_writer and shortline_reader, "+
+		"with their passwords")
+	f.BoolVar(&s.cfg.Alone, "db-alone", false,
+		"there is one region and no control plane: a primary need not be confirmed after a start")
 	f.BoolVar(&s.cfg.Bound, "db-bound", false, "end the server when the agent dies, however it does (Linux)")
-	f.DurationVar(&s.cfg.StopTimeout, "db-stop-timeout", 30*time.Second, "how long a planned stop of the server may take before it is stopped at once")
-	f.StringVar(&s.driver, "db-driver", "sql", "sql: the agent runs PostgreSQL itself; exec: --db-command does what is asked for")
-	f.StringArrayVar(&s.command, "db-command", nil, "`program` of --db-driver exec; give it again for each of its first arguments")
-	f.StringVar(&s.writerDSN, "db-writer-dsn", "", "`DSN` of this region's server as shortline_writer, with which --db-driver exec writes a new epoch; better set as SHORTLINE_DB_WRITER_DSN")
+	f.DurationVar(&s.cfg.StopTimeout, "db-stop-timeout", 30*time.Second,
+		"how long a planned stop of the server may take before it is stopped at once")
+	f.StringVar(&s.driver,
+		"db-driver", "sql", "sql: the agent runs PostgreSQL itself; exec: --db-command does what is asked for")
+	f.StringArrayVar(&s.command, "db-command", nil,
+		"`program` of --db-driver exec; give it again for each of its first arguments")
+	f.StringVar(&s.writerDSN, "db-writer-dsn", "", "`DSN` of this region's server as shortline_writer, "+
+		"with which --db-driver exec writes a new epoch; better set as SHORTLINE_DB_WRITER_DSN")
 	f.StringVar(&s.log.Level, "log-level", "info", "debug, info, warn or error")
 	f.StringVar(&s.log.Format, "log-format", "text", "text or json")
 	cmd.AddCommand(newDBUpgradeCommand(a))
@@ -161,7 +176,8 @@ func (s *dbSettings) open(stderr io.Writer, log *slog.Logger, registry *promethe
 			}})
 		return driver{db, func(ctx context.Context) error { <-ctx.Done(); return nil }, s.listen}, err
 	}
-	s.cfg.Log, s.cfg.Registerer, s.cfg.BeginEpoch, s.cfg.Readers = log, registry, postgres.BeginEpochOver, postgres.ReaderName
+	s.cfg.Log, s.cfg.Registerer, s.cfg.BeginEpoch, s.cfg.Readers = log, registry, postgres.BeginEpochOver,
+		postgres.ReaderName
 	s.cfg.Output = func(line string) { _, _ = fmt.Fprintln(stderr, "postgres | "+line) }
 	db, err := agent.New(s.cfg)
 	if err != nil {
@@ -207,9 +223,11 @@ func (a *app) db(ctx context.Context, s *dbSettings) error {
 		if err != nil {
 			return err
 		}
-		node.ServeUntil(alive, group, &http.Server{Handler: dbAdmin(db, registry), ReadHeaderTimeout: 5 * time.Second}, l)
+		node.ServeUntil(alive, group, &http.Server{Handler: dbAdmin(db, registry), ReadHeaderTimeout: 5 * time.Second},
+			l)
 	}
-	node.ServeUntil(alive, group, peer.NewServer(agent.Handler(db.Database, verifier), agent.SlowestAnswer, log), peer.Listen(commands, id))
+	node.ServeUntil(alive, group, peer.NewServer(agent.Handler(db.Database, verifier), agent.SlowestAnswer, log),
+		peer.Listen(commands, id))
 	defer node.TakeHangups(log)()
 	group.Go(func() error { return db.run(alive) })
 	group.Go(func() error { return a.announceDB(alive, db, s, log) })

@@ -33,16 +33,20 @@ func newDBUpgradeCommand(a *app) *cobra.Command {
   shortline db upgrade --db-dir /var/lib/shortline-db --major 18`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if cfg.To <= 0 {
-				return &usageError{err: errors.New("name the new version, such as --major 18"), command: cmd.CommandPath()}
+				return &usageError{
+					err: errors.New("name the new version, such as --major 18"), command: cmd.CommandPath(),
+				}
 			}
 			began := time.Now()
 			kept, err := agent.Upgrade(cmd.Context(), cfg)
 			switch {
 			case err != nil:
 			case cfg.Check:
-				_, err = fmt.Fprintf(a.stdout, "the database can be upgraded to PostgreSQL %d; nothing was changed\n", cfg.To)
+				_, err = fmt.Fprintf(a.stdout, "the database can be upgraded to PostgreSQL %d; nothing was changed\n",
+					cfg.To)
 			default:
-				_, err = fmt.Fprintf(a.stdout, "upgraded to PostgreSQL %d in %.1f s; start the agent now\nthe old folder is %s\n",
+				_, err = fmt.Fprintf(a.stdout,
+					"upgraded to PostgreSQL %d in %.1f s; start the agent now\nthe old folder is %s\n",
 					cfg.To, time.Since(began).Seconds(), kept)
 			}
 			return err

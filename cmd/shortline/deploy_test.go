@@ -102,7 +102,9 @@ func (u *unit) command() *exec.Cmd {
 		u.t.Fatalf("ExecStart is %q", u.lines["ExecStart"])
 	}
 	cmd := command(u.t, strings.Fields(args)...)
-	cmd.Env = []string{"SHORTLINE_TEST_MAIN=1", "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin", "LANG=C.UTF-8"}
+	cmd.Env = []string{
+		"SHORTLINE_TEST_MAIN=1", "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin", "LANG=C.UTF-8",
+	}
 	settings := u.lines["Environment"]
 	for _, file := range u.lines["EnvironmentFile"] {
 		text, err := os.ReadFile(filepath.Join(u.root, strings.TrimPrefix(file, "-")))
@@ -161,11 +163,13 @@ func (u *unit) stop() {
 // The unit of the package starts a node with nothing else, and it is there again with its data after a restart.
 func TestUnitStartsANode(t *testing.T) {
 	u := readUnit(t, "shortline", t.TempDir())
-	u.set("/etc/shortline/shortline.env", `SHORTLINE_LISTEN="127.0.0.1:0"`, "SHORTLINE_ADMIN_LISTEN=127.0.0.1:0", "SHORTLINE_REGION=here", "SHORTLINE_LOG_FORMAT=json")
+	u.set("/etc/shortline/shortline.env", `SHORTLINE_LISTEN="127.0.0.1:0"`, "SHORTLINE_ADMIN_LISTEN=127.0.0.1:0",
+		"SHORTLINE_REGION=here", "SHORTLINE_LOG_FORMAT=json")
 	for range 2 {
 		api := u.start()
 		p := &process{t: t, api: api}
-		if status, body := p.do("GET", "/v1/regions", "", ""); status != 200 || !strings.Contains(string(body), `"here"`) {
+		if status, body := p.do("GET", "/v1/regions", "", ""); status != 200 ||
+			!strings.Contains(string(body), `"here"`) {
 			t.Errorf("%d %s", status, body)
 		}
 		u.stop()
@@ -194,9 +198,11 @@ func TestUnitsStartADatabaseAndANode(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	db.set("/etc/shortline/db.env", "SHORTLINE_REGION=here", "SHORTLINE_POSTGRES_LISTEN="+addr, "SHORTLINE_AGENT_LISTEN=127.0.0.1:0", "SHORTLINE_DB_INIT=true", "SHORTLINE_DB_ALONE=true",
+	db.set("/etc/shortline/db.env", "SHORTLINE_REGION=here", "SHORTLINE_POSTGRES_LISTEN="+addr,
+		"SHORTLINE_AGENT_LISTEN=127.0.0.1:0", "SHORTLINE_DB_INIT=true", "SHORTLINE_DB_ALONE=true",
 		"SHORTLINE_DB_INIT_SQL=/etc/shortline/roles.sql", `SHORTLINE_DB_SETTING="fsync=off,log_line_prefix=unit %p "`)
-	db.set("/etc/shortline/db-secrets.env", "SHORTLINE_CLUSTER_KEY=0123456789abcdef0123456789abcdef", "SHORTLINE_DB_PASSWORD=0123456789abcdef")
+	db.set("/etc/shortline/db-secrets.env", "SHORTLINE_CLUSTER_KEY=0123456789abcdef0123456789abcdef",
+		"SHORTLINE_DB_PASSWORD=0123456789abcdef")
 	roles := postgres.Grants()
 	for _, role := range []string{"owner", "writer", "reader"} {
 		roles += "ALTER ROLE shortline_" + role + " PASSWORD 'secret" + role + "';\n"
@@ -206,15 +212,19 @@ func TestUnitsStartADatabaseAndANode(t *testing.T) {
 	}
 	db.start()
 	unit := readUnit(t, "shortline", root)
-	unit.set("/etc/shortline/shortline.env", "SHORTLINE_LISTEN=127.0.0.1:0", "SHORTLINE_ADMIN_LISTEN=127.0.0.1:0", "SHORTLINE_REGION=here")
+	unit.set("/etc/shortline/shortline.env", "SHORTLINE_LISTEN=127.0.0.1:0", "SHORTLINE_ADMIN_LISTEN=127.0.0.1:0",
+		"SHORTLINE_REGION=here")
 	unit.set("/etc/shortline/secrets.env", "SHORTLINE_CLUSTER_KEY=0123456789abcdef0123456789abcdef",
-		"SHORTLINE_POSTGRES=postgres://shortline_writer:secretwriter@"+addr+"/shortline", "SHORTLINE_POSTGRES_OWNER=postgres://shortline_owner:secretowner@"+addr+"/shortline")
+		"SHORTLINE_POSTGRES=postgres://shortline_writer:secretwriter@"+addr+"/shortline",
+		"SHORTLINE_POSTGRES_OWNER=postgres://shortline_owner:secretowner@"+addr+"/shortline")
 	key := readmeAdminKey(t)
-	if err := os.WriteFile(filepath.Join(root, "var/lib/shortline", node.AdminKeyFile), []byte(key+"\n"), 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(root, "var/lib/shortline", node.AdminKeyFile), []byte(key+"\n"),
+		0o600); err != nil {
 		t.Fatal(err)
 	}
 	p := &process{t: t, api: unit.start(), key: key}
-	if status, body := p.do("PUT", "/v1/stores/s1", "application/json", `{"id":"s1","name":"One","lat":1,"lng":2}`); status/100 != 2 {
+	if status, body := p.do("PUT", "/v1/stores/s1", "application/json",
+		`{"id":"s1","name":"One","lat":1,"lng":2}`); status/100 != 2 {
 		t.Errorf("%d %s", status, body)
 	}
 	unit.stop()
@@ -242,12 +252,14 @@ func TestUnitsAreHardened(t *testing.T) {
 	for i, user := range []string{"shortline", "postgres", "postgres"} {
 		name := names[i]
 		u := readUnit(t, name, t.TempDir())
-		settings := map[string]string{"User": user, "NoNewPrivileges": "yes", "ProtectSystem": "strict", "ProtectHome": "yes", "PrivateTmp": "yes", "PrivateDevices": "yes", "UMask": "0077"}
+		settings := map[string]string{"User": user, "NoNewPrivileges": "yes", "ProtectSystem": "strict",
+			"ProtectHome": "yes", "PrivateTmp": "yes", "PrivateDevices": "yes", "UMask": "0077"}
 		if name == "shortline-backup" {
 			settings["Type"] = "oneshot"
 		} else {
 			// PostgreSQL outlives its agent.
-			settings["Restart"], settings["KillMode"] = "always", map[string]string{"shortline": "mixed", "shortline-db": "process"}[name]
+			settings["Restart"], settings["KillMode"] = "always",
+				map[string]string{"shortline": "mixed", "shortline-db": "process"}[name]
 		}
 		for setting, want := range settings {
 			if got := strings.Join(u.lines[setting], " "); got != want {
@@ -278,11 +290,13 @@ func TestUnitsAreHardened(t *testing.T) {
 	} else if err := os.WriteFile(timer, text, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if out, err := exec.Command("systemd-analyze", append([]string{"verify", "--man=no", timer}, files...)...).CombinedOutput(); err != nil || len(out) > 0 {
+	if out, err := exec.Command("systemd-analyze", append([]string{"verify", "--man=no", timer}, files...)...).
+		CombinedOutput(); err != nil || len(out) > 0 {
 		t.Errorf("systemd-analyze verify: %v\n%s", err, out)
 	}
 	// 100 is everything, 0 nothing; a change that opens the units has to be meant.
-	if out, err := exec.Command("systemd-analyze", append([]string{"security", "--offline=true", "--threshold=20"}, files...)...).CombinedOutput(); err != nil {
+	if out, err := exec.Command("systemd-analyze",
+		append([]string{"security", "--offline=true", "--threshold=20"}, files...)...).CombinedOutput(); err != nil {
 		t.Errorf("systemd-analyze security: %v\n%s", err, out)
 	}
 }
@@ -328,7 +342,8 @@ func checkCompose(t *testing.T, file, names string, nodes, services int) {
 		if name == "certificates" {
 			continue // it gives files to their owners, and ends
 		}
-		if !s.ReadOnly || s.User == "" || s.User == "root" || strings.Join(s.CapDrop, "") != "ALL" || strings.Join(s.SecurityOpt, "") != "no-new-privileges:true" || s.Hostname != name {
+		if !s.ReadOnly || s.User == "" || s.User == "root" || strings.Join(s.CapDrop, "") != "ALL" ||
+			strings.Join(s.SecurityOpt, "") != "no-new-privileges:true" || s.Hostname != name {
 			t.Errorf("%s is not bounded: %+v", name, s)
 		}
 		for _, p := range s.Ports {
@@ -378,7 +393,8 @@ func TestDockerfile(t *testing.T) {
 			if f[1] != "scratch" && !strings.Contains(f[1], ":") || strings.HasSuffix(f[1], ":latest") {
 				t.Errorf("%s begins with %s, whatever that is today", stage, f[1])
 			}
-			if version, ok := strings.CutPrefix(f[1], "golang:"); ok && !strings.HasPrefix(strings.TrimSpace(string(want)), strings.TrimSuffix(version, "-bookworm")) {
+			if version, ok := strings.CutPrefix(f[1], "golang:"); ok &&
+				!strings.HasPrefix(strings.TrimSpace(string(want)), strings.TrimSuffix(version, "-bookworm")) {
 				t.Errorf("%s is not the Go %s of go.mod", f[1], want)
 			}
 		case len(f) == 2 && f[0] == "USER":

@@ -24,8 +24,10 @@ The exit code is 0 without a FAIL, 1 with one, and 2 for a mistake in this comma
 func newDoctorCommand(a *app) *cobra.Command {
 	var output, admin string
 	cmd := &cobra.Command{
-		Use: "doctor [serve|db] [-- FLAGS]", Short: "find out what is wrong with a machine, and how to mend it", Long: doctorHelp,
-		Example: "  shortline doctor\n  shortline doctor --config /etc/shortline/serve.yaml\n  shortline doctor db -- --db-dir /var/lib/shortline-db",
+		Use: "doctor [serve|db] [-- FLAGS]", Short: "find out what is wrong with a machine, and how to mend it",
+		Long: doctorHelp,
+		Example: "  shortline doctor\n  shortline doctor --config /etc/shortline/serve.yaml\n" +
+			"  shortline doctor db -- --db-dir /var/lib/shortline-db",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			s, err := a.subject(cmd, args, output)
 			if err != nil {
@@ -35,7 +37,8 @@ func newDoctorCommand(a *app) *cobra.Command {
 		},
 	}
 	outputFlag(cmd.Flags(), &output)
-	cmd.Flags().StringVar(&admin, "admin-server", "", "`URL` of the admin port of a node that runs, to compare clocks with")
+	cmd.Flags().StringVar(&admin,
+		"admin-server", "", "`URL` of the admin port of a node that runs, to compare clocks with")
 	return cmd
 }
 
@@ -64,7 +67,9 @@ func (a *app) examine(ctx context.Context, s *subject, admin string) findings {
 		return found
 	}
 	c := &s.serve
-	for _, server := range []struct{ setting, dsn string }{{"postgres", c.Postgres}, {"postgres-replica", c.PostgresReplica}} {
+	for _, server := range []struct{ setting, dsn string }{
+		{"postgres", c.Postgres}, {"postgres-replica", c.PostgresReplica},
+	} {
 		if server.dsn == "" {
 			continue
 		}
@@ -87,7 +92,8 @@ func (a *app) examine(ctx context.Context, s *subject, admin string) findings {
 		facts, err := rediscache.Inspect(look, cache, addr)
 		cancel()
 		if err != nil {
-			found.add("redis "+addr, warn, "start Redis, or correct --redis; nodes go on without it and read from PostgreSQL", "%v", err)
+			found.add("redis "+addr, warn,
+				"start Redis, or correct --redis; nodes go on without it and read from PostgreSQL", "%v", err)
 			continue
 		}
 		judgeRedis(&found, addr, facts)

@@ -47,8 +47,10 @@ func clock(found *findings) {
 		unit = time.Nanosecond
 	}
 	if state == timeError || t.Status&staUnsynch != 0 {
-		found.add("clock", warn, "run chrony or systemd-timesyncd (in a container: on the machine below)", "the kernel says that nobody sets it")
+		found.add("clock", warn, "run chrony or systemd-timesyncd (in a container: on the machine below)",
+			"the kernel says that nobody sets it")
 		return
 	}
-	found.add("clock", fine, "", "it is set by NTP, off by %v, known to %v", time.Duration(t.Offset)*unit, time.Duration(t.Maxerror)*time.Microsecond)
+	found.add("clock", fine, "", "it is set by NTP, off by %v, known to %v",
+		time.Duration(t.Offset)*unit, time.Duration(t.Maxerror)*time.Microsecond)
 }

@@ -32,9 +32,11 @@ func judgeFiles(found *findings, f files) {
 	case f.err != nil:
 		found.add("open files", warn, "look with: ulimit -Hn", "the limit cannot be read: %v", f.err)
 	case f.hard < 4096:
-		found.add("open files", fail, "LimitNOFILE=1048576 in the systemd unit, or ulimit -Hn", "%d at most; a node needs some hundred, and one for each connection", f.hard)
+		found.add("open files", fail, "LimitNOFILE=1048576 in the systemd unit, or ulimit -Hn",
+			"%d at most; a node needs some hundred, and one for each connection", f.hard)
 	case f.hard < 100_000:
-		found.add("open files", warn, "LimitNOFILE=1048576 in the systemd unit for more live connections", "%d at most, which is room for about %d live connections", f.hard, f.hard/5*4)
+		found.add("open files", warn, "LimitNOFILE=1048576 in the systemd unit for more live connections",
+			"%d at most, which is room for about %d live connections", f.hard, f.hard/5*4)
 	default:
 		found.add("open files", fine, "", "%d at most, which is room for about %d live connections", f.hard, f.hard/5*4)
 	}
@@ -54,7 +56,8 @@ func judgeKernel(found *findings, limits []kernelLimit) {
 		if l.have < l.wanted {
 			v = warn
 		}
-		found.add("kernel", v, fmt.Sprintf("sysctl -w %s=%d, and the same in /etc/sysctl.d", l.name, l.wanted), "%s is %d%s", l.name, l.have, l.why)
+		found.add("kernel", v, fmt.Sprintf("sysctl -w %s=%d, and the same in /etc/sysctl.d", l.name, l.wanted),
+			"%s is %d%s", l.name, l.have, l.why)
 	}
 }
 
@@ -88,9 +91,11 @@ func (s *subject) folders(found *findings) {
 		case free < littleRoom || free < all/10:
 			v = warn
 		}
-		found.add("disk --"+setting, v, "make room, or name a folder on another disk with --"+setting, "%s has %.1f of %.1f GiB free", there, free/(1<<30), all/(1<<30))
+		found.add("disk --"+setting, v, "make room, or name a folder on another disk with --"+setting,
+			"%s has %.1f of %.1f GiB free", there, free/(1<<30), all/(1<<30))
 		if err := writable(there); err != nil {
-			found.add("disk --"+setting, fail, "chown it to the user that runs shortline", "%s cannot be written: %v", there, err)
+			found.add("disk --"+setting, fail, "chown it to the user that runs shortline", "%s cannot be written: %v",
+				there, err)
 		}
 	}
 }
@@ -121,10 +126,14 @@ func writable(dir string) error {
 
 // ports tries the addresses to listen on.
 func (s *subject) ports(ctx context.Context, found *findings) {
-	listeners := []far{{"listen", s.serve.Listen}, {"http-listen", s.serve.PublicTLS.HTTP}, {"admin-listen", s.serve.AdminListen}, {"cluster-listen", s.serve.ClusterListen}, {"control-listen", s.serve.ControlListen},
+	listeners := []far{{"listen", s.serve.Listen}, {"http-listen", s.serve.PublicTLS.HTTP},
+		{"admin-listen", s.serve.AdminListen}, {"cluster-listen", s.serve.ClusterListen},
+		{"control-listen", s.serve.ControlListen},
 		{"gossip-listen", s.serve.GossipListen}, {"dns-listen", s.serve.DNS.Listen}}
 	if s.name == "db" {
-		listeners = []far{{"postgres-listen", s.db.cfg.Listen}, {"agent-listen", s.db.listen}, {"agent-metrics-listen", s.db.metrics}}
+		listeners = []far{
+			{"postgres-listen", s.db.cfg.Listen}, {"agent-listen", s.db.listen}, {"agent-metrics-listen", s.db.metrics},
+		}
 	}
 	for _, l := range listeners {
 		if l.addr == "" {

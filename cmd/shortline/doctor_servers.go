@@ -30,7 +30,8 @@ func judgeClock(found *findings, whose string, ahead, exact time.Duration) {
 	case off > 500*time.Millisecond+exact:
 		v = warn
 	}
-	found.add("clock", v, "let chrony or systemd-timesyncd set both clocks", "it differs from %s by %v (known to %v)", whose, off.Round(time.Millisecond), exact)
+	found.add("clock", v, "let chrony or systemd-timesyncd set both clocks", "it differs from %s by %v (known to %v)",
+		whose, off.Round(time.Millisecond), exact)
 }
 
 // judgePostgres tells what of a server's settings endangers data or speed.
@@ -44,7 +45,8 @@ func judgePostgres(found *findings, setting string, f postgres.Facts, conns int)
 	if f.Version < 150000 {
 		v = fail
 	}
-	found.add(name, v, "upgrade to PostgreSQL 15 or newer", "PostgreSQL %d.%d, a %s with %d connections", f.Version/10000, f.Version%10000, role, f.Conns)
+	found.add(name, v, "upgrade to PostgreSQL 15 or newer", "PostgreSQL %d.%d, a %s with %d connections",
+		f.Version/10000, f.Version%10000, role, f.Conns)
 	judgeClock(found, "that of PostgreSQL at "+f.Addr, f.Ahead, time.Millisecond)
 	for _, s := range []struct {
 		name, want string
@@ -59,40 +61,51 @@ func judgePostgres(found *findings, setting string, f postgres.Facts, conns int)
 	} {
 		if have := f.Settings[s.name]; have != "" && !slices.Contains(strings.Fields(s.want), have) {
 			want, _, _ := strings.Cut(s.want, " ")
-			found.add(name, s.v, fmt.Sprintf("ALTER SYSTEM SET %s = %s, then reload or restart", s.name, want), "%s is %s: %s", s.name, have, s.why)
+			found.add(name, s.v, fmt.Sprintf("ALTER SYSTEM SET %s = %s, then reload or restart", s.name, want),
+				"%s is %s: %s", s.name, have, s.why)
 		}
 	}
 	if f.Settings["wal_log_hints"] == "off" && f.Settings["data_checksums"] == "off" {
-		found.add(name, warn, "set wal_log_hints = on, or pg_checksums --enable", "neither wal_log_hints nor checksums: an old primary cannot be rewound and is copied anew")
+		found.add(name, warn, "set wal_log_hints = on, or pg_checksums --enable",
+			"neither wal_log_hints nor checksums: an old primary cannot be rewound and is copied anew")
 	}
 	most, _ := strconv.Atoi(f.Settings["max_connections"])
 	kept, _ := strconv.Atoi(f.Settings["superuser_reserved_connections"])
 	if most > 0 && most-kept < 2*conns {
-		found.add(name, warn, "raise max_connections, or lower --postgres-conns", "max_connections is %d, and this node alone wants up to %d for writes and as many for reads", most, conns)
+		found.add(name, warn, "raise max_connections, or lower --postgres-conns",
+			"max_connections is %d, and this node alone wants up to %d for writes and as many for reads", most, conns)
 	}
 	if f.Settings["shared_buffers"] == "128MB" {
-		found.add(name, warn, "set shared_buffers to a quarter of the memory", "shared_buffers is 128MB, PostgreSQL's default")
+		found.add(name, warn, "set shared_buffers to a quarter of the memory",
+			"shared_buffers is 128MB, PostgreSQL's default")
 	}
 	if f.Paused {
-		found.add(name, warn, "as the superuser: SELECT pg_wal_replay_resume()", "its replay is paused: the nodes that read here show the past, and it may fail to take over")
+		found.add(name, warn, "as the superuser: SELECT pg_wal_replay_resume()",
+			"its replay is paused: the nodes that read here show the past, and it may fail to take over")
 	}
 	if f.OldestWrite > 10*time.Second {
-		found.add(name, warn, "SELECT pid, query FROM pg_locks JOIN pg_stat_activity USING (pid) WHERE locktype = 'advisory' ORDER BY xact_start; then pg_terminate_backend(pid)",
-			"a transaction of Shortline has been open for %v: until it ends, no node sees what was committed since", f.OldestWrite.Round(time.Second))
+		found.add(name, warn, "SELECT pid, query FROM pg_locks JOIN pg_stat_activity USING (pid) WHERE locktype = "+
+			"'advisory' ORDER BY xact_start; then pg_terminate_backend(pid)",
+			"a transaction of Shortline has been open for %v: until it ends, no node sees what was committed since",
+			f.OldestWrite.Round(time.Second))
 	}
 	for slot, held := range f.Slots {
 		if held > 1<<30 {
-			found.add(name, warn, "bring that region's database back, or drop the slot if the region is gone: SELECT pg_drop_replication_slot('"+slot+"')",
+			found.add(name, warn, "bring that region's database back, or drop the slot if the region is gone: "+
+				"SELECT pg_drop_replication_slot('"+slot+"')",
 				"the slot %s is used by nobody and holds back %d MiB of log", slot, held>>20)
 		}
 	}
 	switch {
 	case f.Schema == 0:
-		found.add(name, warn, "the first node with --postgres-owner creates it", "there is no schema of Shortline, or this role may not see it")
+		found.add(name, warn, "the first node with --postgres-owner creates it",
+			"there is no schema of Shortline, or this role may not see it")
 	case f.Schema > f.WantSchema:
-		found.add(name, fail, "use the newer program", "its schema has version %d, and this program knows %d", f.Schema, f.WantSchema)
+		found.add(name, fail, "use the newer program", "its schema has version %d, and this program knows %d",
+			f.Schema, f.WantSchema)
 	case f.Schema < f.WantSchema:
-		found.add(name, warn, "the first node of this version upgrades it", "its schema has version %d, and this program has %d", f.Schema, f.WantSchema)
+		found.add(name, warn, "the first node of this version upgrades it",
+			"its schema has version %d, and this program has %d", f.Schema, f.WantSchema)
 	}
 }
 
@@ -106,8 +119,10 @@ func judgeRedis(found *findings, addr string, f rediscache.Facts) {
 	case !f.Cluster:
 		found.add(name, fine, "", "Redis %s, in no cluster", f.Version)
 	case f.Unserved > 0:
-		found.add(name, warn, "start the Redis that had them; if it is gone for good: redis-cli --cluster fix "+addr+" --cluster-fix-with-unreachable-masters",
-			"%d slots of the cluster have no server, and its state is %s: PostgreSQL answers more reads", f.Unserved, f.State)
+		found.add(name, warn, "start the Redis that had them; if it is gone for good: redis-cli --cluster fix "+addr+
+			" --cluster-fix-with-unreachable-masters",
+			"%d slots of the cluster have no server, and its state is %s: PostgreSQL answers more reads",
+			f.Unserved, f.State)
 	case f.State != "ok":
 		found.add(name, warn, "redis-cli --cluster check "+addr, "Redis %s, cluster state %s", f.Version, f.State)
 	default:
@@ -115,9 +130,11 @@ func judgeRedis(found *findings, addr string, f rediscache.Facts) {
 	}
 	switch {
 	case f.MaxMemory == "0":
-		found.add(name, warn, "CONFIG SET maxmemory 2gb, and maxmemory-policy allkeys-lfu", "maxmemory is not set: it may take all memory of the machine")
+		found.add(name, warn, "CONFIG SET maxmemory 2gb, and maxmemory-policy allkeys-lfu",
+			"maxmemory is not set: it may take all memory of the machine")
 	case !strings.HasPrefix(f.Policy, "allkeys-"):
-		found.add(name, warn, "CONFIG SET maxmemory-policy allkeys-lfu", "maxmemory-policy is %s: when it is full nothing new is cached", f.Policy)
+		found.add(name, warn, "CONFIG SET maxmemory-policy allkeys-lfu",
+			"maxmemory-policy is %s: when it is full nothing new is cached", f.Policy)
 	}
 }
 
@@ -139,7 +156,8 @@ func (s *subject) certificates(found *findings, now time.Time) {
 		return
 	}
 	for _, c := range []struct{ use, flag, cert, key string }{
-		{"certificate for clients", "tls", s.serve.PublicTLS.Cert, s.serve.PublicTLS.Key}, {"certificate for Redis", "redis-tls", s.serve.Redis.Cert, s.serve.Redis.Key},
+		{"certificate for clients", "tls", s.serve.PublicTLS.Cert, s.serve.PublicTLS.Key},
+		{"certificate for Redis", "redis-tls", s.serve.Redis.Cert, s.serve.Redis.Key},
 	} {
 		if c.cert == "" {
 			continue
@@ -177,7 +195,8 @@ func judgeEnd(found *findings, check, name string, end, now time.Time) {
 	case left < 14*24*time.Hour:
 		v = warn
 	}
-	found.add(check, v, "put a new one over the file; it is taken up without a restart", "%s, until %s (%d days)", name, end.UTC().Format(time.DateOnly), int(left.Hours()/24))
+	found.add(check, v, "put a new one over the file; it is taken up without a restart", "%s, until %s (%d days)",
+		name, end.UTC().Format(time.DateOnly), int(left.Hours()/24))
 }
 
 // names resolves the names in the settings.
@@ -201,7 +220,8 @@ func (s *subject) names(ctx context.Context, found *findings) {
 	for name, setting := range names {
 		addrs, err := net.DefaultResolver.LookupHost(ctx, name)
 		if err != nil {
-			found.add("name --"+setting, warn, "add it to DNS; a zone of --dns-zone has to be delegated to its nodes", "%s: %v", name, err)
+			found.add("name --"+setting, warn, "add it to DNS; a zone of --dns-zone has to be delegated to its nodes",
+				"%s: %v", name, err)
 			continue
 		}
 		found.add("name --"+setting, fine, "", "%s is %s", name, strings.Join(addrs, ", "))

@@ -15,8 +15,10 @@ import (
 )
 
 func TestDoctorJudges(t *testing.T) {
-	sound := postgres.Facts{Addr: "db:5432", Version: 150008, Schema: 2, WantSchema: 2, Settings: map[string]string{"fsync": "on", "full_page_writes": "on", "synchronous_commit": "on",
-		"wal_level": "replica", "hot_standby": "on", "wal_log_hints": "on", "max_connections": "100", "superuser_reserved_connections": "3", "shared_buffers": "8GB"}}
+	sound := postgres.Facts{Addr: "db:5432", Version: 150008, Schema: 2, WantSchema: 2,
+		Settings: map[string]string{"fsync": "on", "full_page_writes": "on", "synchronous_commit": "on",
+			"wal_level": "replica", "hot_standby": "on", "wal_log_hints": "on", "max_connections": "100",
+			"superuser_reserved_connections": "3", "shared_buffers": "8GB"}}
 	pg := func(change func(*postgres.Facts)) func(*findings) {
 		return func(f *findings) {
 			facts := sound
@@ -39,29 +41,50 @@ func TestDoctorJudges(t *testing.T) {
 		{"sound PostgreSQL", pg(func(*postgres.Facts) {}), fine, ""},
 		{"old PostgreSQL", pg(func(f *postgres.Facts) { f.Version = 140010 }), fail, "upgrade to PostgreSQL 15"},
 		{"fsync off", pg(func(f *postgres.Facts) { f.Settings["fsync"] = "off" }), fail, "ALTER SYSTEM SET fsync = on"},
-		{"commits that do not wait", pg(func(f *postgres.Facts) { f.Settings["synchronous_commit"] = "local" }), fail, "synchronous_commit is local"},
-		{"remote_apply is as good", pg(func(f *postgres.Facts) { f.Settings["synchronous_commit"] = "remote_apply" }), fine, ""},
-		{"no rewind", pg(func(f *postgres.Facts) { f.Settings["wal_log_hints"], f.Settings["data_checksums"] = "off", "off" }), warn, "wal_log_hints"},
-		{"few connections", pg(func(f *postgres.Facts) { f.Settings["max_connections"] = "20" }), warn, "--postgres-conns"},
+		{"commits that do not wait", pg(func(f *postgres.Facts) { f.Settings["synchronous_commit"] = "local" }), fail,
+			"synchronous_commit is local"},
+		{"remote_apply is as good", pg(func(f *postgres.Facts) { f.Settings["synchronous_commit"] = "remote_apply" }),
+			fine, ""},
+		{"no rewind", pg(func(f *postgres.Facts) {
+			f.Settings["wal_log_hints"], f.Settings["data_checksums"] = "off", "off"
+		}), warn, "wal_log_hints"},
+		{"few connections", pg(func(f *postgres.Facts) { f.Settings["max_connections"] = "20" }), warn,
+			"--postgres-conns"},
 		{"open transaction", pg(func(f *postgres.Facts) { f.OldestWrite = time.Minute }), warn, "pg_terminate_backend"},
-		{"paused replay", pg(func(f *postgres.Facts) { f.Standby, f.Paused = true, true }), warn, "pg_wal_replay_resume()"},
-		{"stale slot", pg(func(f *postgres.Facts) { f.Slots = map[string]int64{"eu": 2 << 30} }), warn, "pg_drop_replication_slot('eu')"},
+		{"paused replay", pg(func(f *postgres.Facts) { f.Standby, f.Paused = true, true }), warn,
+			"pg_wal_replay_resume()"},
+		{"stale slot", pg(func(f *postgres.Facts) { f.Slots = map[string]int64{"eu": 2 << 30} }), warn,
+			"pg_drop_replication_slot('eu')"},
 		{"newer schema", pg(func(f *postgres.Facts) { f.Schema = 9 }), fail, "newer program"},
 		{"clock a second off", pg(func(f *postgres.Facts) { f.Ahead = -time.Second }), warn, "chrony"},
 		{"clock a minute off", pg(func(f *postgres.Facts) { f.Ahead = time.Minute }), fail, "1m0s"},
-		{"sound Redis", redis(rediscache.Facts{Version: "7.0.15", Cluster: true, State: "ok", MaxMemory: "1000", Policy: "allkeys-lru"}), fine, ""},
-		{"Redis without a limit", redis(rediscache.Facts{Cluster: true, State: "ok", MaxMemory: "0", Policy: "noeviction"}), warn, "maxmemory is not set"},
-		{"Redis that forgets nothing", redis(rediscache.Facts{Cluster: true, State: "ok", MaxMemory: "1000", Policy: "noeviction"}), warn, "noeviction"},
-		{"cluster with a hole", redis(rediscache.Facts{Cluster: true, State: "fail", MaxMemory: "1000", Policy: "allkeys-lru"}), warn, "redis-cli --cluster check"},
+		{"sound Redis",
+			redis(rediscache.Facts{
+				Version: "7.0.15", Cluster: true, State: "ok", MaxMemory: "1000", Policy: "allkeys-lru",
+			}), fine, ""},
+		{"Redis without a limit",
+			redis(rediscache.Facts{Cluster: true, State: "ok", MaxMemory: "0", Policy: "noeviction"}), warn,
+			"maxmemory is not set"},
+		{"Redis that forgets nothing",
+			redis(rediscache.Facts{Cluster: true, State: "ok", MaxMemory: "1000", Policy: "noeviction"}),
+			warn, "noeviction"},
+		{"cluster with a hole",
+			redis(rediscache.Facts{Cluster: true, State: "fail", MaxMemory: "1000", Policy: "allkeys-lru"}), warn,
+			"redis-cli --cluster check"},
 		{"Redis alone", redis(rediscache.Facts{Version: "7.0.15", MaxMemory: "1000", Policy: "allkeys-lru"}), fine, ""},
 		{"Redis that is too old", redis(rediscache.Facts{Fault: errors.New("upgrade to 7 or newer")}), fail, "upgrade"},
-		{"a third of the slots", redis(rediscache.Facts{Cluster: true, State: "ok", Unserved: 5461, MaxMemory: "1000", Policy: "allkeys-lru"}), warn, "redis-cli --cluster fix r:6379"},
+		{"a third of the slots",
+			redis(rediscache.Facts{Cluster: true, State: "ok", Unserved: 5461, MaxMemory: "1000",
+				Policy: "allkeys-lru"}), warn, "redis-cli --cluster fix r:6379"},
 		{"few files", func(f *findings) { judgeFiles(f, files{hard: 1024}) }, fail, "LimitNOFILE"},
 		{"some files", func(f *findings) { judgeFiles(f, files{hard: 20_000}) }, warn, "16000 live"},
 		{"enough files", func(f *findings) { judgeFiles(f, files{hard: 1 << 20}) }, fine, ""},
-		{"short queue", func(f *findings) { judgeKernel(f, []kernelLimit{{"net.core.somaxconn", 128, 1024, ""}}) }, warn, "sysctl -w net.core.somaxconn=1024"},
-		{"certificate that ended", func(f *findings) { judgeEnd(f, "c", "n", now.Add(-time.Hour), now) }, fail, "put a new one"},
-		{"certificate that ends", func(f *findings) { judgeEnd(f, "c", "n", now.Add(24*time.Hour), now) }, warn, "1 days"},
+		{"short queue", func(f *findings) { judgeKernel(f, []kernelLimit{{"net.core.somaxconn", 128, 1024, ""}}) },
+			warn, "sysctl -w net.core.somaxconn=1024"},
+		{"certificate that ended", func(f *findings) { judgeEnd(f, "c", "n", now.Add(-time.Hour), now) }, fail,
+			"put a new one"},
+		{"certificate that ends", func(f *findings) { judgeEnd(f, "c", "n", now.Add(24*time.Hour), now) },
+			warn, "1 days"},
 		{"new certificate", func(f *findings) { judgeEnd(f, "c", "n", now.Add(90*24*time.Hour), now) }, fine, ""},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
@@ -114,17 +137,20 @@ func TestConfigCheck(t *testing.T) {
 		{"config check --config unknown.yaml", nil, 1, `did you mean "listen"?`},
 		{"config check --config nosuch.yaml", nil, 1, "no such file"},
 		{"config check --config contrary.yaml", nil, 1, "FAIL  settings: --dns-listen and --dns-zone go together"},
-		{"config check --config contrary.yaml", nil, 1, "FAIL  settings: --cluster-listen and --forward-to need --cluster-key"},
+		{"config check --config contrary.yaml", nil, 1,
+			"FAIL  settings: --cluster-listen and --forward-to need --cluster-key"},
 		{"config check --config open.yaml", nil, 0, "chmod 600 open.yaml"},
 		{"config check", map[string]string{"SHORTLINE_SIMULATE_RATE": "x"}, 1, "SHORTLINE_SIMULATE_RATE"},
 		{"config check serve -- --details-cache 1MiB", nil, 1, "less than 32MiB"},
 		{"config check serve -- --nosuch", nil, 1, "unknown flag: --nosuch"},
-		{"config check -- --postgres postgres://w:secret@" + gone + "/x", nil, 0, "WARN  reach --postgres: " + gone + " does not answer"},
+		{"config check -- --postgres postgres://w:secret@" + gone + "/x", nil, 0,
+			"WARN  reach --postgres: " + gone + " does not answer"},
 		{"config check -- --postgres postgres://w:secret@" + gone + "/x", nil, 0, "set SHORTLINE_POSTGRES instead"},
 		{"config check -- --postgres postgres://w@" + gone + "/x --redis " + api(t), nil, 0, "answers"},
 		{"config check -- --redis " + api(t), nil, 1, "--redis needs --postgres"},
 		{"config check db -- --db-peer x", nil, 1, "--db-peer"},
-		{"config check db -- --db-driver exec", map[string]string{"SHORTLINE_CLUSTER_KEY": "0123456789abcdef"}, 1, "--db-driver exec needs --db-command"},
+		{"config check db -- --db-driver exec", map[string]string{"SHORTLINE_CLUSTER_KEY": "0123456789abcdef"}, 1,
+			"--db-driver exec needs --db-command"},
 		{"config check planet", nil, 2, "is not serve or db"},
 		{"config check -o xml", nil, 2, "xml"},
 		{"doctor -- --data nosuch/folder", nil, 0, "disk --data"},
@@ -158,7 +184,8 @@ func TestStrayVariables(t *testing.T) {
 		return []string{"SHORTLINE_LISTNE=:80", "SHORTLINE_LISTEN=:80", "SHORTLINE_TEST_LONG=1", "PATH=/bin"}
 	}}
 	found := a.strayVariables(newRootCommand(a))
-	if len(found) != 1 || !strings.Contains(found[0].Detail, "SHORTLINE_LISTNE") || found[0].Fix != "did you mean SHORTLINE_LISTEN?" {
+	if len(found) != 1 || !strings.Contains(found[0].Detail, "SHORTLINE_LISTNE") ||
+		found[0].Fix != "did you mean SHORTLINE_LISTEN?" {
 		t.Errorf("%+v", found)
 	}
 }
@@ -179,8 +206,11 @@ func (w *world) testDoctor(told) {
 		})
 	}
 	look := func() (found findings) {
-		got := shell(w.T, map[string]string{"SHORTLINE_POSTGRES": r.Postgres.DSN("shortline_writer", "shortline")}, "", "doctor", "-o", "json", "--admin-server", r.Nodes[0].Admin(), "--",
-			"--listen", "127.0.0.1:0", "--admin-listen", strings.TrimPrefix(r.Nodes[0].Admin(), "http://"), "--data", filepath.Join(w.TempDir(), "data"), "--redis", strings.Join(r.Redis.Addrs(), ","), "--deployment", "planet")
+		got := shell(w.T, map[string]string{"SHORTLINE_POSTGRES": r.Postgres.DSN("shortline_writer", "shortline")},
+			"", "doctor", "-o", "json", "--admin-server", r.Nodes[0].Admin(), "--",
+			"--listen", "127.0.0.1:0", "--admin-listen", strings.TrimPrefix(r.Nodes[0].Admin(), "http://"),
+			"--data", filepath.Join(w.TempDir(), "data"), "--redis", strings.Join(r.Redis.Addrs(), ","),
+			"--deployment", "planet")
 		var answer struct {
 			Verdict  verdict
 			Findings findings

@@ -49,7 +49,9 @@ func strangerOf(t *testing.T, trusted string) *pki.Identity {
 	if err != nil {
 		t.Fatal(err)
 	}
-	f := pki.Files{CA: filepath.Join(dir, "ca.pem"), Cert: filepath.Join(dir, "cert.pem"), Key: filepath.Join(dir, "key.pem")}
+	f := pki.Files{
+		CA: filepath.Join(dir, "ca.pem"), Cert: filepath.Join(dir, "cert.pem"), Key: filepath.Join(dir, "key.pem"),
+	}
 	for path, text := range map[string][]byte{f.CA: append(theirs, ca.Trusted()...), f.Cert: cert, f.Key: key} {
 		if err := durable.WriteFile(path, text); err != nil {
 			t.Fatal(err)
@@ -84,7 +86,8 @@ func internalDoors(w *world) {
 		question         any
 	}{
 		{"cluster-listen", node.Internal()["cluster-listen"], "/internal/v1/head", struct{}{}},
-		{"control-listen", node.Internal()["control-listen"], "/internal/v1/control/probe", map[string]string{"cluster": "planet"}},
+		{"control-listen", node.Internal()["control-listen"], "/internal/v1/control/probe",
+			map[string]string{"cluster": "planet"}},
 		{"agent-listen", region.Postgres.Agent(), "/peer/v1/database/status", struct{}{}},
 	} {
 		call := func(key string, id *pki.Identity) error {
@@ -103,7 +106,9 @@ func internalDoors(w *world) {
 			t.Errorf("%s: the certificate without the key: %v", door.name, err)
 		}
 		w.eventually(door.name+" has read the list", func() bool { return call(w.ClusterKey(), lost) != nil }) // it looks once a second
-		for name, id := range map[string]*pki.Identity{"no TLS": nil, "another authority's certificate": stranger, "a revoked certificate": lost} {
+		for name, id := range map[string]*pki.Identity{
+			"no TLS": nil, "another authority's certificate": stranger, "a revoked certificate": lost,
+		} {
 			if err := call(w.ClusterKey(), id); err == nil || errors.As(err, &why) {
 				t.Errorf("%s: %s: %v", door.name, name, err)
 			}
@@ -115,8 +120,11 @@ func internalDoors(w *world) {
 		"another deployment": func(c *gossip.Config) { c.Cluster = "planets" },
 		"all of it":          nil,
 	} {
-		cfg := gossip.Config{Cluster: "planet", Listen: "127.0.0.1:0", Seeds: []string{node.Internal()["gossip-listen"]}, Keys: []string{w.ClusterKey()}, Region: "moon",
-			Name: "visitor/" + name, Rejoin: 200 * time.Millisecond, Status: func() regions.NodeStatus { return regions.NodeStatus{} }, Log: slog.New(slog.DiscardHandler)}
+		cfg := gossip.Config{Cluster: "planet", Listen: "127.0.0.1:0",
+			Seeds: []string{node.Internal()["gossip-listen"]}, Keys: []string{w.ClusterKey()}, Region: "moon",
+			Name: "visitor/" + name, Rejoin: 200 * time.Millisecond, Status: func() regions.NodeStatus {
+				return regions.NodeStatus{}
+			}, Log: slog.New(slog.DiscardHandler)}
 		if refused != nil {
 			refused(&cfg)
 		}
@@ -131,7 +139,8 @@ func internalDoors(w *world) {
 		if refused == nil {
 			w.eventually("a node with all of it is let in", seen)
 		} else {
-			for end := time.Now().Add(2 * time.Second); time.Now().Before(end) && !t.Failed(); time.Sleep(50 * time.Millisecond) {
+			for end := time.Now().Add(2 * time.Second); time.Now().Before(end) &&
+				!t.Failed(); time.Sleep(50 * time.Millisecond) {
 				if seen() {
 					t.Errorf("gossip: somebody with %s was let in", name)
 				}
@@ -163,16 +172,20 @@ func secretsStayHidden(w *world) {
 	}
 	// A switchover makes PostgreSQL say what it is set to.
 	var answer map[string]any
-	_, err := w.client(w.Nodes()[0], nil).AdminPost(w.deadline(), "switchover", map[string]any{"to": "eu-west", "reason": "a test"}, &answer)
+	_, err := w.client(w.Nodes()[0], nil).AdminPost(w.deadline(),
+		"switchover", map[string]any{"to": "eu-west", "reason": "a test"}, &answer)
 	w.check(err)
-	w.eventually("the other region is the primary", func() bool { return w.Primary() == "eu-west" && w.durable() && w.follows("us-east") })
+	w.eventually("the other region is the primary", func() bool {
+		return w.Primary() == "eu-west" && w.durable() && w.follows("us-east")
+	})
 	if !strings.Contains(w.out.String(), "primary_conninfo") {
 		w.Error("PostgreSQL did not say where it replicates from: the test cannot fail")
 	}
 	look("the output", w.out.String())
 	logs := 0
 	w.check(filepath.WalkDir(w.Dir(), func(path string, d fs.DirEntry, err error) error {
-		if err == nil && d.Type().IsRegular() && (strings.HasSuffix(path, ".log") || strings.HasSuffix(path, ".auto.conf") || strings.HasSuffix(path, "agent.json")) {
+		if err == nil && d.Type().IsRegular() && (strings.HasSuffix(path, ".log") ||
+			strings.HasSuffix(path, ".auto.conf") || strings.HasSuffix(path, "agent.json")) {
 			logs++
 			text, _ := os.ReadFile(path)
 			look(path, string(text))
@@ -229,19 +242,26 @@ func TestPlanetDoors(t *testing.T) {
 }
 
 func TestInternalListenersAreNotLeftOpen(t *testing.T) {
-	region := []string{"serve", "--region", "us", "--region-point", "1,2", "--control-voters", "us=127.0.0.1:1", "--cluster-key", "0123456789abcdef", "--cluster-listen", "127.0.0.1:0", "--postgres", "postgres://x"}
+	region := []string{"serve", "--region", "us", "--region-point", "1,2", "--control-voters", "us=127.0.0.1:1",
+		"--cluster-key", "0123456789abcdef", "--cluster-listen", "127.0.0.1:0", "--postgres", "postgres://x"}
 	for want, args := range map[string][]string{
-		"--cluster-listen :8082":        {"serve", "--cluster-listen", ":8082", "--cluster-key", "0123456789abcdef"},
-		"--cluster-listen [::]:8082":    {"serve", "--cluster-listen", "[::]:8082", "--cluster-key", "0123456789abcdef"},
-		"--cluster-listen 10.1.0.5":     {"serve", "--cluster-listen", "10.1.0.5:8082", "--cluster-key", "0123456789abcdef"},
-		"--control-listen 10.1.0.5":     append(region[:len(region):len(region)], "--control-listen", "10.1.0.5:8083"),
-		"--gossip-listen :7946":         {"serve", "--region", "us-east", "--gossip-listen", ":7946"},
-		"--agent-listen 10.1.0.5":       {"db", "--agent-listen", "10.1.0.5:8083", "--cluster-key", "0123456789abcdef"},
-		"--cluster-tls-cert and":        {"serve", "--cluster-tls-ca", "x"},
-		"--gossip-key-file":             {"serve", "--region", "us-east", "--gossip-listen", "127.0.0.1:0", "--gossip-key-file", "nosuch"},
-		"--gossip-key and --gossip-key": {"serve", "--region", "us-east", "--gossip-listen", "127.0.0.1:0", "--gossip-key-file", "nosuch", "--gossip-key", "0123456789abcdef"},
+		"--cluster-listen :8082": {"serve", "--cluster-listen", ":8082", "--cluster-key", "0123456789abcdef"},
+		"--cluster-listen [::]:8082": {"serve", "--cluster-listen", "[::]:8082", "--cluster-key",
+			"0123456789abcdef"},
+		"--cluster-listen 10.1.0.5": {"serve", "--cluster-listen", "10.1.0.5:8082", "--cluster-key",
+			"0123456789abcdef"},
+		"--control-listen 10.1.0.5": append(region[:len(region):len(region)], "--control-listen", "10.1.0.5:8083"),
+		"--gossip-listen :7946":     {"serve", "--region", "us-east", "--gossip-listen", ":7946"},
+		"--agent-listen 10.1.0.5":   {"db", "--agent-listen", "10.1.0.5:8083", "--cluster-key", "0123456789abcdef"},
+		"--cluster-tls-cert and":    {"serve", "--cluster-tls-ca", "x"},
+		"--gossip-key-file": {"serve", "--region", "us-east", "--gossip-listen", "127.0.0.1:0",
+			"--gossip-key-file", "nosuch"},
+		"--gossip-key and --gossip-key": {"serve", "--region", "us-east", "--gossip-listen", "127.0.0.1:0",
+			"--gossip-key-file", "nosuch", "--gossip-key", "0123456789abcdef"},
 	} {
-		err := run(context.Background(), args, func(string) string { return "" }, strings.NewReader(""), new(bytes.Buffer), new(bytes.Buffer))
+		err := run(context.Background(), args, func(string) string {
+			return ""
+		}, strings.NewReader(""), new(bytes.Buffer), new(bytes.Buffer))
 		var usage *usageError
 		if !errors.As(err, &usage) || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v: %v, want %q", args, err, want)
@@ -265,7 +285,8 @@ func TestCACommand(t *testing.T) {
 		{"issue us-east", 2, "no name such as us-east/node-1"},
 		{"issue us-east/../x", 2, "no name such as"},
 		{"issue us-east/node-1 --days 0", 2, "--days 0"},
-		{"issue us-east/node-1 eu-west/db --out certs", 0, "--cluster-tls-cert certs/us-east-node-1.pem --cluster-tls-key certs/us-east-node-1.key"},
+		{"issue us-east/node-1 eu-west/db --out certs", 0,
+			"--cluster-tls-cert certs/us-east-node-1.pem --cluster-tls-key certs/us-east-node-1.key"},
 		{"revoke nosuch.pem", 1, "no such file"},
 		{"revoke certs/ca.pem --serial x", 2, "hexadecimal"},
 		{"revoke certs/eu-west-db.pem --serial 4f:3a", 0, "--cluster-tls-crl"},
@@ -280,7 +301,8 @@ func TestCACommand(t *testing.T) {
 	} {
 		got := ca(strings.Fields(step.args)...)
 		if got.code != step.code || !strings.Contains(got.stdout+got.stderr, step.says) {
-			t.Errorf("ca %s: %d, %s%s; want %d with %q", step.args, got.code, got.stdout, got.stderr, step.code, step.says)
+			t.Errorf("ca %s: %d, %s%s; want %d with %q",
+				step.args, got.code, got.stdout, got.stderr, step.code, step.says)
 		}
 		for _, path := range []string{"shortline-ca/ca.key", "certs/us-east-node-1.key"} {
 			if info, err := os.Stat(path); err == nil && info.Mode().Perm() != 0o600 {
@@ -291,7 +313,8 @@ func TestCACommand(t *testing.T) {
 	// The certificate of the first authority is refused by whoever trusts the second alone; the newer one is not.
 	f := pki.Files{CA: "shortline-ca/ca.pem", Cert: "certs/us-east-node-1.pem", Key: "certs/us-east-node-1.key"}
 	loadIdentity(t, f, "shop")
-	if _, err := pki.Load(pki.Files{CA: f.CA, Cert: "certs/eu-west-db.pem", Key: "certs/eu-west-db.key"}, "shop", "", slog.New(slog.DiscardHandler)); err == nil {
+	if _, err := pki.Load(pki.Files{CA: f.CA, Cert: "certs/eu-west-db.pem", Key: "certs/eu-west-db.key"},
+		"shop", "", slog.New(slog.DiscardHandler)); err == nil {
 		t.Error("a certificate of the authority that ended is accepted")
 	}
 }
@@ -314,7 +337,8 @@ func TestGossipKeysAreReadAgain(t *testing.T) {
 	write(one, "the first key of all")
 	write(two, "the second key of all")
 	args := func(name, listen, keys string) []string {
-		return []string{"--region", "us-east", "--node-name", name, "--gossip-listen", listen, "--join", seed, "--gossip-key-file", keys}
+		return []string{"--region", "us-east", "--node-name", name, "--gossip-listen", listen, "--join", seed,
+			"--gossip-key-file", keys}
 	}
 	a := start(t, filepath.Join(dir, "a"), args("a", seed, one)...)
 	b := start(t, filepath.Join(dir, "b"), args("b", "127.0.0.1:0", two)...)

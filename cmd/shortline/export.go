@@ -36,7 +36,8 @@ number with a +, has a ' before it in CSV, which "shortline import" takes away.`
 		Args: cobra.MaximumNArgs(1),
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&format, "format", "", "`format`: csv, geojson or ndjson (default: by the ending of FILE; csv on stdout)")
+	flags.StringVar(&format,
+		"format", "", "`format`: csv, geojson or ndjson (default: by the ending of FILE; csv on stdout)")
 	flags.StringVar(&query.Brand, "brand", "", "only stores of this `brand`")
 	flags.StringArrayVar(&query.Tags, "tag", nil, "only stores with this `tag`; may be given several times")
 	flags.StringVar(&query.Box, "bbox", "", "only stores within `west,south,east,north` in degrees")

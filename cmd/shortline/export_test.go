@@ -26,7 +26,8 @@ func TestExportComesBackUnchanged(t *testing.T) {
 	if planet.Available() == nil {
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
-		server, err := planet.StartPostgres(ctx, planet.PostgresConfig{Name: "primary", NoFsync: true, Roles: []string{"shortline"}})
+		server, err := planet.StartPostgres(ctx,
+			planet.PostgresConfig{Name: "primary", NoFsync: true, Roles: []string{"shortline"}})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -34,7 +35,8 @@ func TestExportComesBackUnchanged(t *testing.T) {
 		if err := server.Exec(ctx, "postgres", "CREATE DATABASE shortline OWNER shortline"); err != nil {
 			t.Fatal(err)
 		}
-		nodes = append(nodes, start(t, filepath.Join(t.TempDir(), "data"), "--postgres", server.DSN("shortline", "shortline")))
+		nodes = append(nodes,
+			start(t, filepath.Join(t.TempDir(), "data"), "--postgres", server.DSN("shortline", "shortline")))
 	} else {
 		nodes = append(nodes, start(t, filepath.Join(t.TempDir(), "data")))
 	}
@@ -44,12 +46,14 @@ func TestExportComesBackUnchanged(t *testing.T) {
 		envs = append(envs, map[string]string{"SHORTLINE_SERVER": p.api, "SHORTLINE_KEY": p.key})
 	}
 	write(t, "odd.ndjson", oddStores)
-	if got := shell(t, envs[0], "", "import", "odd.ndjson"); !strings.HasPrefix(got.stdout, "imported 4, unchanged 0, rejected 0 ") {
+	if got := shell(t, envs[0], "", "import", "odd.ndjson"); !strings.HasPrefix(got.stdout,
+		"imported 4, unchanged 0, rejected 0 ") {
 		t.Fatalf("%+v", got)
 	}
 	for i, name := range []string{"a.csv", "b.tsv", "c.geojson", "d.ndjson", "e.csv.gz"} {
 		from, to := envs[i%2], envs[1-i%2]
-		if got := shell(t, from, "", "export", name); got.code != 0 || got.stdout != fmt.Sprintf("exported 4 stores to %s\n", name) {
+		if got := shell(t, from, "", "export", name); got.code != 0 ||
+			got.stdout != fmt.Sprintf("exported 4 stores to %s\n", name) {
 			t.Fatalf("%+v", got)
 		}
 		into := "imported 0, unchanged 4, rejected 0 "
@@ -59,14 +63,17 @@ func TestExportComesBackUnchanged(t *testing.T) {
 		if got := shell(t, to, "", "import", name); !strings.HasPrefix(got.stdout, into) {
 			t.Errorf("%s into the other node: %+v", name, got)
 		}
-		if got := shell(t, from, "", "import", name); !strings.HasPrefix(got.stdout, "imported 0, unchanged 4, rejected 0 ") {
+		if got := shell(t, from, "", "import", name); !strings.HasPrefix(got.stdout,
+			"imported 0, unchanged 4, rejected 0 ") {
 			t.Errorf("%s back again: %+v", name, got)
 		}
 	}
-	if a, b := shell(t, envs[0], "", "export"), shell(t, envs[1], "", "export"); a.stdout != b.stdout || strings.Count(a.stdout, "\n") != 5 {
+	if a, b := shell(t, envs[0], "", "export"), shell(t, envs[1], "", "export"); a.stdout != b.stdout ||
+		strings.Count(a.stdout, "\n") != 5 {
 		t.Errorf("one node has\n%s\nthe other one\n%s", a.stdout, b.stdout)
 	}
-	if got := shell(t, envs[0], "", "export", "--format", "ndjson", "--brand", "@home", "--bbox", "-1,-1,1,1", "--changed-since", "24h"); strings.Count(got.stdout, "\n") != 1 ||
+	if got := shell(t, envs[0], "", "export", "--format", "ndjson", "--brand", "@home", "--bbox", "-1,-1,1,1",
+		"--changed-since", "24h"); strings.Count(got.stdout, "\n") != 1 ||
 		!strings.Contains(got.stdout, `"id":"1E5"`) {
 		t.Errorf("with filters: %+v", got)
 	}
@@ -102,13 +109,15 @@ func TestExportKeepsTheOldFile(t *testing.T) {
 			t.Errorf("%s: the file has %q, %v, and there are %v", what, text, err, files)
 		}
 	}
-	if got := shell(t, env, "", "export", "stores.csv"); got.code != 1 || got.stdout != "" || got.stderr != "shortline: export: the disk is full (500 Internal Server Error)\n" {
+	if got := shell(t, env, "", "export", "stores.csv"); got.code != 1 || got.stdout != "" ||
+		got.stderr != "shortline: export: the disk is full (500 Internal Server Error)\n" {
 		t.Errorf("a server that fails: %+v", got)
 	}
 	untouched("a server that fails")
 	pages.Store(0)
 	interrupt = true
-	if got := shellContext(t, ctx, env, "", "export", "stores.csv"); got.code != 1 || got.stderr != "shortline: export: interrupted\n" {
+	if got := shellContext(t, ctx, env, "", "export", "stores.csv"); got.code != 1 ||
+		got.stderr != "shortline: export: interrupted\n" {
 		t.Errorf("interrupted: %+v", got)
 	}
 	untouched("interrupted")
@@ -117,7 +126,8 @@ func TestExportKeepsTheOldFile(t *testing.T) {
 			reply(w, 200, `{"stores":[{"id":"a","name":"A","lat":1,"lng":2}]}`)
 			return true
 		}
-		if got := shell(t, env, "", "export", "/dev/full", "--format", "csv"); got.code != 1 || got.stderr != "shortline: export: write /dev/full: no space left on device\n" {
+		if got := shell(t, env, "", "export", "/dev/full", "--format", "csv"); got.code != 1 ||
+			got.stderr != "shortline: export: write /dev/full: no space left on device\n" {
 			t.Errorf("a full disk: %+v", got)
 		}
 	}
@@ -126,10 +136,12 @@ func TestExportKeepsTheOldFile(t *testing.T) {
 func TestExportUsage(t *testing.T) {
 	t.Chdir(t.TempDir())
 	for args, want := range map[string]string{
-		"x.xlsx": "write a .csv", "x": "x does not tell its format", "x.csv --format docx": `--format "docx" is not`, "--changed-since soon": "how long ago",
-		"a.csv b.csv": "accepts at most 1 arg",
+		"x.xlsx": "write a .csv", "x": "x does not tell its format", "x.csv --format docx": `--format "docx" is not`,
+		"--changed-since soon": "how long ago",
+		"a.csv b.csv":          "accepts at most 1 arg",
 	} {
-		if got := shell(t, nil, "", append([]string{"export"}, strings.Fields(args)...)...); got.code != 2 || !strings.Contains(got.stderr, want) {
+		if got := shell(t, nil, "", append([]string{"export"}, strings.Fields(args)...)...); got.code != 2 ||
+			!strings.Contains(got.stderr, want) {
 			t.Errorf("%s: %+v", args, got)
 		}
 	}

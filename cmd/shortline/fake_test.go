@@ -60,15 +60,20 @@ func (f *fakeAPI) serve(w http.ResponseWriter, r *http.Request) {
 	case p == "/v1/stores:import":
 		f.importRows(w, body)
 	case p == "/admin/v1/keys" && r.Method == http.MethodPost:
-		reply(w, 201, `{"id":"kkkkkkkkkkkkkkkk","name":"till","scopes":["queue:write"],"created_at":"2026-11-23T09:00:00Z","key":"sl_kkkkkkkkkkkkkkkk_secret"}`)
+		reply(w, 201, `{"id":"kkkkkkkkkkkkkkkk","name":"till","scopes":["queue:write"],`+
+			`"created_at":"2026-11-23T09:00:00Z","key":"sl_kkkkkkkkkkkkkkkk_secret"}`)
 	case p == "/admin/v1/keys":
-		reply(w, 200, `{"keys":[{"id":"k1","name":"till","scopes":["queue:write"],"stores":["a","b"],"created_at":"2026-11-23T09:00:00Z","last_used_at":"2026-11-23T17:00:00Z","revoked_at":"2026-11-24T09:00:00Z"}]}`)
+		reply(w, 200, `{"keys":[{"id":"k1","name":"till","scopes":["queue:write"],"stores":["a","b"],`+
+			`"created_at":"2026-11-23T09:00:00Z","last_used_at":"2026-11-23T17:00:00Z",`+
+			`"revoked_at":"2026-11-24T09:00:00Z"}]}`)
 	case p == "/admin/v1/keys/k1":
 		reply(w, 200, `{"id":"k1","name":"till","scopes":["queue:write"]}`)
 	case strings.HasSuffix(p, "/queue") && r.Method == http.MethodGet:
-		reply(w, 200, `{"id":"a","length":4,"wait_s":180,"wait_high_s":300,"updated_at":"2026-11-23T09:00:00Z","age_s":3}`)
+		reply(w, 200,
+			`{"id":"a","length":4,"wait_s":180,"wait_high_s":300,"updated_at":"2026-11-23T09:00:00Z","age_s":3}`)
 	case strings.HasSuffix(p, "/queue"):
-		reply(w, 200, `{"id":"a","length":7,"wait_s":315,"wait_high_s":500,"updated_at":"2026-11-23T09:00:00Z","age_s":0,"applied":true,"clamped":false}`)
+		reply(w, 200, `{"id":"a","length":7,"wait_s":315,"wait_high_s":500,"updated_at":"2026-11-23T09:00:00Z",`+
+			`"age_s":0,"applied":true,"clamped":false}`)
 	default:
 		reply(w, 404, `{"title":"Not found","detail":"there is nothing here"}`)
 	}
@@ -103,7 +108,8 @@ func (f *fakeAPI) importRows(w http.ResponseWriter, body []byte) {
 		switch {
 		case s.Brand == "refused":
 			a.Rejected++
-			a.Errors = append(a.Errors, rejected{n, string(s.ID), []shortline.FieldError{{Field: "brand", Detail: "is refused"}}})
+			a.Errors = append(a.Errors,
+				rejected{n, string(s.ID), []shortline.FieldError{{Field: "brand", Detail: "is refused"}}})
 			continue
 		case old == text:
 			a.Unchanged++

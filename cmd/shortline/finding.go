@@ -75,7 +75,8 @@ func (a *app) tell(f findings, output string) error {
 				err = werr
 			}
 		}
-		_, werr := fmt.Fprintf(a.stdout, "\n%d fine, %d warnings, %d faults\n", f.count(fine), f.count(warn), f.count(fail))
+		_, werr := fmt.Fprintf(a.stdout, "\n%d fine, %d warnings, %d faults\n",
+			f.count(fine), f.count(warn), f.count(fail))
 		err = errors.Join(err, werr)
 	}
 	if err == nil && f.count(fail) > 0 {

@@ -79,8 +79,10 @@ func TestFlood(t *testing.T) {
 							granted.Add(1)
 						case http.StatusTooManyRequests:
 							refused.Add(1)
-							if policy, left := strings.Join(res.Header["Ratelimit-Policy"], ""), strings.Join(res.Header["Ratelimit"], ""); res.Header.Get("Retry-After") == "" ||
-								policy != fmt.Sprintf("%q;q=%d;w=10", by, burst) || !strings.HasPrefix(left, fmt.Sprintf("%q;r=0;t=", by)) {
+							if policy, left := strings.Join(res.Header["Ratelimit-Policy"], ""),
+								strings.Join(res.Header["Ratelimit"], ""); res.Header.Get("Retry-After") == "" ||
+								policy != fmt.Sprintf("%q;q=%d;w=10", by, burst) ||
+								!strings.HasPrefix(left, fmt.Sprintf("%q;r=0;t=", by)) {
 								t.Errorf("refused with %q %q %q", res.Header.Get("Retry-After"), policy, left)
 								return
 							}
@@ -105,7 +107,8 @@ func TestFlood(t *testing.T) {
 			others.Wait()
 			calm.Store(true)
 			flooders.Wait()
-			if most := int64(burst + rate*time.Since(began).Seconds() + 1); granted.Load() > most || granted.Load() < burst {
+			if most := int64(burst + rate*time.Since(began).Seconds() + 1); granted.Load() > most ||
+				granted.Load() < burst {
 				t.Errorf("the flooder was granted %d, want %d to %d", granted.Load(), burst, most)
 			}
 			t.Logf("granted %d, refused %d", granted.Load(), refused.Load())
@@ -124,9 +127,13 @@ func TestFloodHurtsNobody(t *testing.T) {
 	const rounds, seconds, people, flooding = 3, 10, 400, 1000 // requests a second
 	var quiet, flooded []time.Duration
 	for range rounds {
-		quiet = append(quiet, f.paced(t, people, seconds, func(i int) string { return fmt.Sprintf("198.51.100.%d", i%200) }, http.StatusOK)...)
+		quiet = append(quiet, f.paced(t, people, seconds, func(i int) string {
+			return fmt.Sprintf("198.51.100.%d", i%200)
+		}, http.StatusOK)...)
 		end := f.flood(t, flooding)
-		flooded = append(flooded, f.paced(t, people, seconds, func(i int) string { return fmt.Sprintf("198.51.100.%d", i%200) }, http.StatusOK)...)
+		flooded = append(flooded, f.paced(t, people, seconds, func(i int) string {
+			return fmt.Sprintf("198.51.100.%d", i%200)
+		}, http.StatusOK)...)
 		if sent, refused := end(); sent < flooding*seconds*9/10 || refused < sent/2 {
 			t.Errorf("there was no flood: %d requests, %d refused", sent, refused)
 		}
@@ -134,7 +141,8 @@ func TestFloodHurtsNobody(t *testing.T) {
 	slices.Sort(quiet)
 	slices.Sort(flooded)
 	at := func(d []time.Duration, q float64) time.Duration { return d[int(q*float64(len(d)-1))] }
-	t.Logf("quiet: p50 %v, p99 %v; flooded: p50 %v, p99 %v; of %d requests each", at(quiet, 0.5), at(quiet, 0.99), at(flooded, 0.5), at(flooded, 0.99), len(quiet))
+	t.Logf("quiet: p50 %v, p99 %v; flooded: p50 %v, p99 %v; of %d requests each",
+		at(quiet, 0.5), at(quiet, 0.99), at(flooded, 0.5), at(flooded, 0.99), len(quiet))
 	if at(flooded, 0.99) > 2*at(quiet, 0.99) {
 		t.Error("others wait more than twice as long")
 	}
@@ -172,7 +180,8 @@ func (f *flood) flood(t *testing.T, perSecond int) (end func() (sent, refused in
 					return
 				case <-ticker.C:
 				}
-				if _, err := io.WriteString(conn, "GET /v1/nearby?lat=40.7580&lng=-73.9855&radius=5km&limit=20 HTTP/1.1\r\nHost: x\r\nX-Forwarded-For: 203.0.113.1\r\n\r\n"); err != nil {
+				if _, err := io.WriteString(conn, "GET /v1/nearby?lat=40.7580&lng=-73.9855&radius=5km&limit=20 "+
+					"HTTP/1.1\r\nHost: x\r\nX-Forwarded-For: 203.0.113.1\r\n\r\n"); err != nil {
 					t.Errorf("the flooder: %v", err)
 					return
 				}

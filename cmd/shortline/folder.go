@@ -44,8 +44,9 @@ clients and keys go on as before.
 
 It copies all or nothing. The old database stays in the folder as
 shortline.db.moved; to go back, give it its old name.`,
-		Example: "  SHORTLINE_POSTGRES=postgres://shortline@10.1.0.9/shortline shortline migrate --data /var/lib/shortline",
-		Args:    cobra.NoArgs,
+		Example: "  SHORTLINE_POSTGRES=postgres://shortline@10.1.0.9/shortline shortline migrate --data " +
+			"/var/lib/shortline",
+		Args: cobra.NoArgs,
 	}
 	f := cmd.Flags()
 	f.StringVar(&data, "data", "shortline-data", "data `folder` of the node")
@@ -58,7 +59,8 @@ shortline.db.moved; to go back, give it its old name.`,
 		if !sqlite.Holds(data) {
 			return fmt.Errorf("there is no embedded database in %s: name its folder with --data", data)
 		}
-		return a.migrate(cmd.Context(), data, postgres.Config{Write: write, Owner: owner, Log: slog.New(slog.DiscardHandler)})
+		return a.migrate(cmd.Context(), data,
+			postgres.Config{Write: write, Owner: owner, Log: slog.New(slog.DiscardHandler)})
 	}
 	return cmd
 }
@@ -96,7 +98,8 @@ func (a *app) migrate(ctx context.Context, data string, to postgres.Config) (err
 	if err != nil {
 		return fmt.Errorf("all is copied, but the old database could not be put aside: %w", err)
 	}
-	_, err = fmt.Fprintf(a.stdout, "copied: %d stores, %d with a line, %d hours of history, %d keys\nThe old database is kept as %s. Start the node with --postgres now.\n",
+	_, err = fmt.Fprintf(a.stdout, "copied: %d stores, %d with a line, %d hours of history, %d keys\n"+
+		"The old database is kept as %s. Start the node with --postgres now.\n",
 		stores, queues, hours, keys, aside)
 	return err
 }

@@ -19,10 +19,12 @@ func TestBackup(t *testing.T) {
 	if r := shell(t, nil, "", "backup", "--data", data, file); r.code != 0 {
 		t.Fatalf("backup: %+v", r)
 	}
-	if r := shell(t, nil, "", "backup", "--data", data, file); r.code != 1 || !strings.Contains(r.stderr, "name a new file") {
+	if r := shell(t, nil, "", "backup", "--data", data, file); r.code != 1 ||
+		!strings.Contains(r.stderr, "name a new file") {
 		t.Errorf("over a backup that is there: %+v", r)
 	}
-	if r := shell(t, nil, "", "backup", "--data", dir, file+"2"); r.code != 1 || !strings.Contains(r.stderr, "has no database") {
+	if r := shell(t, nil, "", "backup", "--data", dir, file+"2"); r.code != 1 ||
+		!strings.Contains(r.stderr, "has no database") {
 		t.Errorf("a folder without a database: %+v", r)
 	}
 	n.do("POST", "/v1/stores/s1/queue", "application/json", `{"length":8}`)
@@ -30,7 +32,9 @@ func TestBackup(t *testing.T) {
 	if err := os.Mkdir(restored, 0o700); err != nil {
 		t.Fatal(err)
 	}
-	for from, to := range map[string]string{file: "shortline.db", filepath.Join(data, node.AdminKeyFile): node.AdminKeyFile} {
+	for from, to := range map[string]string{
+		file: "shortline.db", filepath.Join(data, node.AdminKeyFile): node.AdminKeyFile,
+	} {
 		if err := os.Rename(from, filepath.Join(restored, to)); err != nil {
 			t.Fatal(err)
 		}
@@ -58,7 +62,8 @@ func TestMigrate(t *testing.T) {
 	first := ask(n, report)
 	ask(n, []string{"DELETE", "/v1/stores/s2", "", ""})
 	store := ask(n, []string{"GET", "/v1/stores/s1", "", ""})
-	if r := shell(t, nil, "", "migrate", "--data", data, "--postgres", dsn); r.code != 1 || !strings.Contains(r.stderr, "in use") {
+	if r := shell(t, nil, "", "migrate", "--data", data, "--postgres", dsn); r.code != 1 ||
+		!strings.Contains(r.stderr, "in use") {
 		t.Errorf("while the node runs: %+v", r)
 	}
 	n.stop()
@@ -67,7 +72,8 @@ func TestMigrate(t *testing.T) {
 	if !strings.Contains(warned.stderr.String(), "shortline migrate") {
 		t.Errorf("serve does not say what it leaves behind:\n%s", warned.stderr)
 	}
-	if r := shell(t, nil, "", "migrate", "--data", data, "--postgres", dsn); r.code != 1 || !strings.Contains(r.stderr, "has stores or keys already") {
+	if r := shell(t, nil, "", "migrate", "--data", data, "--postgres", dsn); r.code != 1 ||
+		!strings.Contains(r.stderr, "has stores or keys already") {
 		t.Errorf("into a database that is used: %+v", r)
 	}
 	if err := primary.Exec(t.Context(), "postgres", "DROP DATABASE shortline"); err != nil {
@@ -93,7 +99,8 @@ func TestMigrate(t *testing.T) {
 	if stats := ask(n, []string{"GET", "/v1/stores/s1/stats", "", ""}); !strings.Contains(stats, `"samples":1`) {
 		t.Errorf("the history is %s", stats)
 	}
-	if said := n.stderr.String(); strings.Contains(said, "shortline migrate") || strings.Contains(said, "first admin key") {
+	if said := n.stderr.String(); strings.Contains(said, "shortline migrate") ||
+		strings.Contains(said, "first admin key") {
 		t.Errorf("after it, serve says:\n%s", n.stderr)
 	}
 }

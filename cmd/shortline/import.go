@@ -51,15 +51,20 @@ stores that the file does not name stay as they are.`,
 	flags := cmd.Flags()
 	flags.StringVar(&o.format, "format", "", "`format` of a file whose content leaves it open: "+
 		strings.Join(as[string](storefile.Formats()), ", "))
-	flags.StringVar(&o.sheet, "sheet", "", "`name` or number of a workbook's sheet (default: the first one with a table)")
-	flags.StringArrayVar(&o.columns, "map", nil, "read a field from the column of this name, `field=column`; may be repeated.\n"+
-		"fields: "+strings.Join(storefile.Fields(), ", "))
-	flags.StringSliceVar(&o.idFrom, "id-from", nil, "make ids of these `fields` where no column has them, such as name,postcode")
-	flags.BoolVar(&o.strict, "strict", false, "stop at the first bad row or second row with one id, with exit code 1;\n"+
-		"rows before it stay imported")
+	flags.StringVar(&o.sheet,
+		"sheet", "", "`name` or number of a workbook's sheet (default: the first one with a table)")
+	flags.StringArrayVar(&o.columns, "map", nil,
+		"read a field from the column of this name, `field=column`; may be repeated.\n"+
+			"fields: "+strings.Join(storefile.Fields(), ", "))
+	flags.StringSliceVar(&o.idFrom, "id-from", nil,
+		"make ids of these `fields` where no column has them, such as name,postcode")
+	flags.BoolVar(&o.strict, "strict", false,
+		"stop at the first bad row or second row with one id, with exit code 1;\n"+
+			"rows before it stay imported")
 	flags.BoolVar(&o.dryRun, "dry-run", false, "only read the file and show the columns; nothing is sent")
-	flags.StringVar(&o.rejects, "rejects", "", "write rejected rows as they came, with the reason, to this `file`, to be mended\n"+
-		"and imported; with an ending .ndjson as JSON with line, id, errors and row")
+	flags.StringVar(&o.rejects,
+		"rejects", "", "write rejected rows as they came, with the reason, to this `file`, to be mended\n"+
+			"and imported; with an ending .ndjson as JSON with line, id, errors and row")
 	to := newTarget(a, flags, true)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		memory.CollectAfter(6 << 20) // rows come and go by the thousand

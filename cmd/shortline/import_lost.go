@@ -64,18 +64,21 @@ var lostKinds = map[string][]string{"queues": {"queue"}, "stores": {"store", "st
 func newImportLostCommand(a *app) *cobra.Command {
 	var s importLostSettings
 	cmd := &cobra.Command{
-		Use: "import-lost FILE", Short: "bring back writes that a failover lost", Long: importLostHelp, Args: cobra.ExactArgs(1),
+		Use: "import-lost FILE", Short: "bring back writes that a failover lost", Long: importLostHelp,
+		Args: cobra.ExactArgs(1),
 		Example: "  shortline import-lost us-east-epoch-4-20261123T090000Z.ndjson --dry-run\n" +
 			"  shortline import-lost us-east-epoch-4-20261123T090000Z.ndjson --only queues --forward-to 10.2.0.7:8082",
 	}
 	f := cmd.Flags()
 	f.StringSliceVar(&s.forwardTo, "forward-to", nil, "cluster `addresses` of the primary region's nodes")
 	clusterFlags(f, &s.clusterKeys, &s.identity)
-	f.StringVar(&s.deployment, "deployment", "", "`name` of the deployment, to have it checked; default: that of --cluster-tls-cert")
+	f.StringVar(&s.deployment,
+		"deployment", "", "`name` of the deployment, to have it checked; default: that of --cluster-tls-cert")
 	f.StringSliceVar(&s.only, "only", nil, "import nothing but these `kinds`: queues, stores, keys (default: all)")
 	f.StringSliceVar(&s.stores, "only-store", nil, "import nothing but what is about the stores with these `ids`")
 	f.BoolVar(&s.dryRun, "dry-run", false, "print what would be imported and change nothing")
-	f.DurationVar(&s.timeout, "timeout", 30*time.Second, "how long one write may take; one that takes longer ends the import, which can be started again")
+	f.DurationVar(&s.timeout, "timeout", 30*time.Second,
+		"how long one write may take; one that takes longer ends the import, which can be started again")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if err := s.validate(); err != nil {
 			return usagef(cmd, "%w", err)
@@ -95,7 +98,9 @@ func (s *importLostSettings) validate() error {
 	faults = append(faults, s.identity.Validate())
 	if !s.dryRun {
 		if len(s.forwardTo) == 0 {
-			faults = append(faults, errors.New("--forward-to is missing: name the cluster addresses of nodes of the primary region, or try --dry-run"))
+			faults = append(faults,
+				errors.New("--forward-to is missing: name the cluster addresses of nodes of the primary region, "+
+					"or try --dry-run"))
 		}
 		faults = append(faults, peer.Keys(s.clusterKeys).Check())
 	}
@@ -109,7 +114,9 @@ func (s *importLostSettings) validate() error {
 
 // wanted tells whether a change is to be imported.
 func (s *importLostSettings) wanted(c agent.LostChange) bool {
-	if len(s.only) > 0 && !slices.ContainsFunc(s.only, func(kind string) bool { return slices.Contains(lostKinds[kind], c.Kind) }) {
+	if len(s.only) > 0 && !slices.ContainsFunc(s.only, func(kind string) bool {
+		return slices.Contains(lostKinds[kind], c.Kind)
+	}) {
 		return false
 	}
 	return len(s.stores) == 0 || c.Kind != "key" && slices.Contains(s.stores, c.ID)
@@ -149,7 +156,9 @@ func (a *app) importLost(ctx context.Context, s *importLostSettings, path string
 	if err != nil {
 		return err
 	}
-	forwarder, err := forward.NewForwarder(forward.ForwarderConfig{Peers: func() []forward.PeerNode { return peers }, ClusterKeys: s.clusterKeys, Identity: id, Timeout: s.timeout})
+	forwarder, err := forward.NewForwarder(forward.ForwarderConfig{Peers: func() []forward.PeerNode {
+		return peers
+	}, ClusterKeys: s.clusterKeys, Identity: id, Timeout: s.timeout})
 	if err != nil {
 		return fmt.Errorf("import-lost: %w", err)
 	}
@@ -178,7 +187,8 @@ func (a *app) importLost(ctx context.Context, s *importLostSettings, path string
 	if runErr := group.Wait(); err == nil {
 		err = runErr
 	}
-	_, printErr := fmt.Fprintf(a.stdout, "restored %d, unchanged %d, settled by their clients since %d, older than what is there %d, of stores that are gone %d, left out %d\n",
+	_, printErr := fmt.Fprintf(a.stdout, "restored %d, unchanged %d, settled by their clients since %d, "+
+		"older than what is there %d, of stores that are gone %d, left out %d\n",
 		n.restored, n.unchanged, n.settled, n.older, n.gone, n.left)
 	if err != nil {
 		return fmt.Errorf("import-lost: %s: %w; what was imported stays, and the file may be imported again", path, err)
@@ -216,7 +226,9 @@ func (n *lostCounts) count(res replication.Result, w replication.Write) error {
 // lostWrites makes the writes that bring a transaction's changes back: one for each request of a client of which all is known, with
 // its key, and one for what is left. The answer to a client that repeats its request has to have an item for each of
 // its own, so a request of which a part is not wanted goes without its key.
-func lostWrites(tx agent.LostTransaction, wanted func(agent.LostChange) bool) (writes []replication.Write, left int, err error) {
+func lostWrites(
+	tx agent.LostTransaction, wanted func(agent.LostChange) bool,
+) (writes []replication.Write, left int, err error) {
 	items := make([]*replication.Item, len(tx.Changes))
 	for i, c := range tx.Changes {
 		if onlyNotes(c) || !wanted(c) {
@@ -231,7 +243,9 @@ func lostWrites(tx agent.LostTransaction, wanted func(agent.LostChange) bool) (w
 	}
 	done := make([]bool, len(items))
 	for _, r := range tx.Requests {
-		w := replication.Write{Idempotency: &replication.Idempotency{Scope: r.Scope, Key: r.Key, TTL: max(time.Until(r.Expires), time.Hour)}}
+		w := replication.Write{Idempotency: &replication.Idempotency{
+			Scope: r.Scope, Key: r.Key, TTL: max(time.Until(r.Expires), time.Hour),
+		}}
 		copy(w.Idempotency.BodyHash[:], r.BodyHash)
 		for _, i := range r.Changes {
 			if i < 0 || i >= len(items) || items[i] == nil || done[i] {
@@ -254,7 +268,8 @@ func lostWrites(tx agent.LostTransaction, wanted func(agent.LostChange) bool) (w
 		}
 		body, _ := json.Marshal(tx.Changes[i]) // of plain fields
 		writes = append(writes, replication.Write{Items: []replication.Item{*it}, Idempotency: &replication.Idempotency{
-			Scope: "import-lost", Key: fmt.Sprintf("%d.%d.%d", tx.Epoch, tx.XID, i), BodyHash: sha256.Sum256(body), TTL: 24 * time.Hour}})
+			Scope: "import-lost", Key: fmt.Sprintf("%d.%d.%d", tx.Epoch, tx.XID, i), BodyHash: sha256.Sum256(body),
+			TTL: 24 * time.Hour}})
 	}
 	return writes, left, nil
 }
@@ -332,7 +347,8 @@ func (a *app) showLost(s *importLostSettings, f *os.File) error {
 				value = string(c.Body[:min(len(c.Body), 60)])
 			}
 			who := cmp.Or(by[i], "-")
-			t.add(tx.At.Format(time.RFC3339), c.Kind, c.ID, strings.ToValidUTF8(value, ""), who, strconv.FormatUint(tx.XID, 10))
+			t.add(tx.At.Format(time.RFC3339), c.Kind, c.ID, strings.ToValidUTF8(value, ""), who,
+				strconv.FormatUint(tx.XID, 10))
 		}
 		return nil
 	})
@@ -346,6 +362,7 @@ func (a *app) showLost(s *importLostSettings, f *os.File) error {
 	if !ends {
 		note = "; the file has no last line: was it cut off?"
 	}
-	_, err = fmt.Fprintf(a.stdout, "\n%d changes of %s in epoch %d past %s would be imported, %d left out%s\n", count, h.Region, h.Epoch, h.Fork, left, note)
+	_, err = fmt.Fprintf(a.stdout, "\n%d changes of %s in epoch %d past %s would be imported, %d left out%s\n",
+		count, h.Region, h.Epoch, h.Fork, left, note)
 	return err
 }

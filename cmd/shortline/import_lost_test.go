@@ -27,7 +27,8 @@ func lostExample(at time.Time) agent.LostTransaction {
 			{Kind: "queue", ID: "s2", Rev: 9, Length: &two, ObservedAt: &at},
 			{Kind: "store", ID: "s3", Rev: 1, Body: json.RawMessage(`{"id":"s3","name":"Third","lat":1,"lng":2}`)},
 		},
-		Requests: []agent.LostRequest{{By: "till4", Scope: "till4 POST /v1/stores/s1/queue", Key: "k1", BodyHash: hash[:], Expires: at.Add(time.Hour), Changes: []int{0}}},
+		Requests: []agent.LostRequest{{By: "till4", Scope: "till4 POST /v1/stores/s1/queue", Key: "k1",
+			BodyHash: hash[:], Expires: at.Add(time.Hour), Changes: []int{0}}},
 	}
 }
 
@@ -44,10 +45,16 @@ func TestImportLost(t *testing.T) {
 		length int // of s1
 	}{
 		{"nothing since", nil, lostCounts{restored: 3}, 7},
-		{"the client has repeated it", []replication.Write{{Items: []replication.Item{queueOf("s1", 8, at.Add(time.Second))}, Idempotency: &replication.Idempotency{
-			Scope: "till4 POST /v1/stores/s1/queue", Key: "k1", BodyHash: sha256.Sum256([]byte("body")), TTL: time.Hour}}}, lostCounts{restored: 2, settled: 1}, 8},
-		{"it was reported since", []replication.Write{{Items: []replication.Item{queueOf("s1", 1, at.Add(time.Second))}}}, lostCounts{restored: 2, older: 1}, 1},
-		{"a store is gone", []replication.Write{{Items: []replication.Item{{Delete: "s2"}}}}, lostCounts{restored: 2, gone: 1}, 7},
+		{"the client has repeated it",
+			[]replication.Write{{Items: []replication.Item{queueOf("s1", 8, at.Add(time.Second))},
+				Idempotency: &replication.Idempotency{
+					Scope: "till4 POST /v1/stores/s1/queue", Key: "k1", BodyHash: sha256.Sum256([]byte("body")),
+					TTL: time.Hour}}}, lostCounts{restored: 2, settled: 1}, 8},
+		{"it was reported since",
+			[]replication.Write{{Items: []replication.Item{queueOf("s1", 1, at.Add(time.Second))}}},
+			lostCounts{restored: 2, older: 1}, 1},
+		{"a store is gone", []replication.Write{{Items: []replication.Item{{Delete: "s2"}}}},
+			lostCounts{restored: 2, gone: 1}, 7},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			store, err := sqlite.Open(ctx, sqlite.Config{Dir: t.TempDir()})
@@ -64,7 +71,9 @@ func TestImportLost(t *testing.T) {
 				return res[0]
 			}
 			for _, id := range []shortline.StoreID{"s1", "s2"} {
-				commit(replication.Write{Items: []replication.Item{{Put: &shortline.Store{ID: id, Name: string(id), Lat: 1, Lng: 2}}}})
+				commit(replication.Write{
+					Items: []replication.Item{{Put: &shortline.Store{ID: id, Name: string(id), Lat: 1, Lng: 2}}},
+				})
 			}
 			for _, w := range test.before {
 				commit(w)
@@ -88,7 +97,9 @@ func TestImportLost(t *testing.T) {
 			if got := replay(); got.restored != 0 {
 				t.Errorf("a second import: %+v", got)
 			}
-			res := commit(replication.Write{Items: []replication.Item{{Queue: &shortline.QueueUpdate{ID: "s1", Delta: new(int)}}}})
+			res := commit(replication.Write{
+				Items: []replication.Item{{Queue: &shortline.QueueUpdate{ID: "s1", Delta: new(int)}}},
+			})
 			if got := res.Items[0].Queue.Queue.Length; got != test.length {
 				t.Errorf("the queue has %d, want %d", got, test.length)
 			}
@@ -114,11 +125,14 @@ func TestLostWritesWithoutAPart(t *testing.T) {
 func TestLostWritesOfNotes(t *testing.T) {
 	at := time.Now().UTC()
 	change := func(rev uint64, length int, notes string) agent.LostChange {
-		return agent.LostChange{Kind: "queue", ID: "s1", Rev: rev, Length: &length, ObservedAt: &at, Notes: json.RawMessage(notes)}
+		return agent.LostChange{
+			Kind: "queue", ID: "s1", Rev: rev, Length: &length, ObservedAt: &at, Notes: json.RawMessage(notes),
+		}
 	}
 	tx := agent.LostTransaction{Changes: []agent.LostChange{
 		change(0, 0, ""), change(0, 0, `{"closed_until":"2026-11-23T09:00:00Z"}`),
-		change(4, 10, `{"wait_s":600,"wait_rev":4}`), change(5, 3, `{"wait_s":600,"wait_rev":4}`), change(6, shortline.Withdrawn, ""),
+		change(4, 10, `{"wait_s":600,"wait_rev":4}`), change(5, 3, `{"wait_s":600,"wait_rev":4}`),
+		change(6, shortline.Withdrawn, ""),
 	}}
 	writes, left, err := lostWrites(tx, everything)
 	if err != nil || left != 2 || len(writes) != 3 {
@@ -147,21 +161,26 @@ func TestImportLostDryRun(t *testing.T) {
 	}
 	var out, errs bytes.Buffer
 	none := func(string) string { return "" }
-	if err := run(context.Background(), []string{"import-lost", path, "--dry-run", "--only", "queues"}, none, strings.NewReader(""), &out, &errs); err != nil {
+	if err := run(context.Background(), []string{"import-lost", path, "--dry-run", "--only", "queues"}, none,
+		strings.NewReader(""), &out, &errs); err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{"till4", "2026-11-23T09:00:00Z", "2 changes of us-east in epoch 3 past 0/FF would be imported, 1 left out"} {
+	for _, want := range []string{
+		"till4", "2026-11-23T09:00:00Z", "2 changes of us-east in epoch 3 past 0/FF would be imported, 1 left out",
+	} {
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("no %q in:\n%s", want, out.String())
 		}
 	}
-	if err := run(context.Background(), []string{"import-lost", path}, none, strings.NewReader(""), &out, &errs); err == nil || !strings.Contains(err.Error(), "--forward-to") {
+	if err := run(context.Background(), []string{"import-lost", path}, none, strings.NewReader(""), &out,
+		&errs); err == nil || !strings.Contains(err.Error(), "--forward-to") {
 		t.Errorf("without nodes: %v", err)
 	}
 	if err := os.WriteFile(path, []byte("{}\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if err := run(context.Background(), []string{"import-lost", path, "--dry-run"}, none, strings.NewReader(""), &out, &errs); err == nil || !strings.Contains(err.Error(), "not a file of lost writes") {
+	if err := run(context.Background(), []string{"import-lost", path, "--dry-run"}, none, strings.NewReader(""), &out,
+		&errs); err == nil || !strings.Contains(err.Error(), "not a file of lost writes") {
 		t.Errorf("another file: %v", err)
 	}
 }

@@ -52,13 +52,16 @@ func TestImportCountsAndRepeats(t *testing.T) {
 	env := map[string]string{"SHORTLINE_SERVER": api.URL, "SHORTLINE_KEY": "sl_k"}
 	rows := csvRows(2500)
 	write(t, "stores.csv", rows)
-	if got := shell(t, env, "", "import", "stores.csv").timeless(); got != (ran{0, "imported 2500, unchanged 0, rejected 0 in T\n", ""}) {
+	if got := shell(t, env, "", "import", "stores.csv").
+		timeless(); got != (ran{0, "imported 2500, unchanged 0, rejected 0 in T\n", ""}) {
 		t.Errorf("first: %+v", got)
 	}
-	if api.chunks != 3 || len(api.stores) != 2500 || api.auth[len(api.auth)-1] != "Bearer sl_k" || !strings.HasPrefix(api.agents[0], "shortline/") {
+	if api.chunks != 3 || len(api.stores) != 2500 || api.auth[len(api.auth)-1] != "Bearer sl_k" ||
+		!strings.HasPrefix(api.agents[0], "shortline/") {
 		t.Errorf("%d chunks, %d stores, auth %q", api.chunks, len(api.stores), api.auth)
 	}
-	if got := shell(t, env, rows, "import", "-", "--format", "csv").timeless(); got != (ran{0, "imported 0, unchanged 2500, rejected 0 in T\n", ""}) {
+	if got := shell(t, env, rows, "import", "-", "--format", "csv").
+		timeless(); got != (ran{0, "imported 0, unchanged 2500, rejected 0 in T\n", ""}) {
 		t.Errorf("again from stdin: %+v", got)
 	}
 	var packed bytes.Buffer
@@ -66,11 +69,13 @@ func TestImportCountsAndRepeats(t *testing.T) {
 	_, _ = io.WriteString(z, rows)
 	_ = z.Close()
 	write(t, "stores.csv.gz", packed.String())
-	if got := shell(t, env, "", "import", "stores.csv.gz").timeless(); got != (ran{0, "imported 0, unchanged 2500, rejected 0 in T\n", ""}) {
+	if got := shell(t, env, "", "import", "stores.csv.gz").
+		timeless(); got != (ran{0, "imported 0, unchanged 2500, rejected 0 in T\n", ""}) {
 		t.Errorf("again from gzip: %+v", got)
 	}
 	write(t, "empty.csv", "id,name,lat,lng\n")
-	if got := shell(t, env, "", "import", "empty.csv").timeless(); got != (ran{0, "imported 0, unchanged 0, rejected 0 in T\n", ""}) {
+	if got := shell(t, env, "", "import", "empty.csv").
+		timeless(); got != (ran{0, "imported 0, unchanged 0, rejected 0 in T\n", ""}) {
 		t.Errorf("nothing: %+v", got)
 	}
 }
@@ -84,8 +89,9 @@ func TestImportNamesTheLinesOfTheFile(t *testing.T) {
 	env := map[string]string{"SHORTLINE_SERVER": api.URL}
 	write(t, "bad.csv", badRows)
 	got := shell(t, env, "", "import", "bad.csv", "--rejects", "rejects.ndjson").timeless().withoutNotes()
-	want := ran{0, "imported 3, unchanged 0, rejected 2 in T\n", "line 3 (store b): lat: is required\nline 6 (store d): brand: is refused\n" +
-		"the rejected rows are in rejects.ndjson: mend them there and import that file\n"}
+	want := ran{0, "imported 3, unchanged 0, rejected 2 in T\n",
+		"line 3 (store b): lat: is required\nline 6 (store d): brand: is refused\n" +
+			"the rejected rows are in rejects.ndjson: mend them there and import that file\n"}
 	if got != want {
 		t.Errorf("got  %+v\nwant %+v", got, want)
 	}
@@ -103,12 +109,15 @@ func TestImportStrictStopsAtTheFirstBadRow(t *testing.T) {
 	env := map[string]string{"SHORTLINE_SERVER": api.URL}
 	write(t, "bad.csv", badRows)
 	got := shell(t, env, "", "import", "bad.csv", "--strict")
-	if got != (ran{1, "", "shortline: import bad.csv: line 3 (store b): lat: is required; stopped because of --strict, 1 other rows are in\n"}) || len(api.stores) != 1 {
+	if got != (ran{1, "", "shortline: import bad.csv: line 3 (store b): lat: is required; " +
+		"stopped because of --strict, 1 other rows are in\n"}) || len(api.stores) != 1 {
 		t.Errorf("a bad row: %+v, %d stores", got, len(api.stores))
 	}
 	write(t, "refused.csv", strings.Replace(badRows, "b,B,,1,", "b,B,1,1,", 1))
 	got = shell(t, env, "", "import", "refused.csv", "--strict")
-	if got.code != 1 || !strings.HasPrefix(got.stderr, "shortline: import refused.csv: line 6 (store d): brand: is refused; stopped because of --strict") {
+	if got.code != 1 ||
+		!strings.HasPrefix(got.stderr,
+			"shortline: import refused.csv: line 6 (store d): brand: is refused; stopped because of --strict") {
 		t.Errorf("a refused row: %+v", got)
 	}
 }
@@ -123,8 +132,10 @@ func TestImportShowsTwentyBadRows(t *testing.T) {
 	}
 	write(t, "bad.csv", rows.String())
 	got := shell(t, map[string]string{"SHORTLINE_SERVER": api.URL}, "", "import", "bad.csv").timeless()
-	if lines := strings.Split(got.stderr, "\n"); got.code != 0 || len(lines) != 22 || !strings.HasPrefix(lines[19], "line 21 ") ||
-		lines[20] != "and 5 more rejected rows; --rejects FILE writes them all" || got.stdout != "imported 0, unchanged 0, rejected 25 in T\n" {
+	if lines := strings.Split(got.stderr, "\n"); got.code != 0 || len(lines) != 22 ||
+		!strings.HasPrefix(lines[19], "line 21 ") ||
+		lines[20] != "and 5 more rejected rows; --rejects FILE writes them all" ||
+		got.stdout != "imported 0, unchanged 0, rejected 25 in T\n" {
 		t.Errorf("%+v", got)
 	}
 }
@@ -134,9 +145,11 @@ func TestImportNotes(t *testing.T) {
 	t.Chdir(t.TempDir())
 	api := newFakeAPI(t)
 	env := map[string]string{"SHORTLINE_SERVER": api.URL}
-	write(t, "twice.csv", "id,name,lat,lng,timezone,colour\na,A,52.5,13.4,Europe/Berlin,red\nb,B,52.5,13.4,Europe/Berlin,red\na,C,52.5,13.4,Europe/Berlin,red\n")
+	write(t, "twice.csv", "id,name,lat,lng,timezone,colour\na,A,52.5,13.4,Europe/Berlin,red\n"+
+		"b,B,52.5,13.4,Europe/Berlin,red\na,C,52.5,13.4,Europe/Berlin,red\n")
 	got := shell(t, env, "", "import", "twice.csv").timeless()
-	for _, want := range []string{"note: not read: colour (--map FIELD=COLUMN)\n", "(a in lines 2 and 4). ", "note: 3 stores have no hours", " (--map hours=COLUMN)\n"} {
+	for _, want := range []string{"note: not read: colour (--map FIELD=COLUMN)\n", "(a in lines 2 and 4). ",
+		"note: 3 stores have no hours", " (--map hours=COLUMN)\n"} {
 		if !strings.Contains(got.stderr, want) {
 			t.Errorf("stderr lacks %q", want)
 		}
@@ -144,11 +157,14 @@ func TestImportNotes(t *testing.T) {
 	if got.stdout != "imported 2, unchanged 1, rejected 0 in T\n" || !strings.Contains(api.stores["a"], `"C"`) {
 		t.Errorf("%+v, the store is %s", got, api.stores["a"])
 	}
-	if again := shell(t, env, "", "import", "twice.csv").timeless(); again.stdout != "imported 0, unchanged 3, rejected 0 in T\n" {
+	if again := shell(t, env, "", "import", "twice.csv").
+		timeless(); again.stdout != "imported 0, unchanged 3, rejected 0 in T\n" {
 		t.Errorf("again: %+v", again)
 	}
 	strict := shell(t, env, "", "import", "twice.csv", "--strict")
-	if strict.code != 1 || !strings.Contains(strict.stderr, "line 4 (store a): id: line 2 has the same one; stopped because of --strict, 2 other rows are in") {
+	if strict.code != 1 ||
+		!strings.Contains(strict.stderr,
+			"line 4 (store a): id: line 2 has the same one; stopped because of --strict, 2 other rows are in") {
 		t.Errorf("strict: %+v", strict)
 	}
 }
@@ -157,7 +173,8 @@ func TestImportDryRunSendsNothing(t *testing.T) {
 	t.Chdir(t.TempDir())
 	api := newFakeAPI(t)
 	write(t, "bad.csv", "My key,Name,lat,lng,colour\n1,A,1,1,red\n2,B,x,1,red\n")
-	got := shell(t, map[string]string{"SHORTLINE_SERVER": api.URL}, "", "import", "bad.csv", "--dry-run", "--map", "id=My key")
+	got := shell(t, map[string]string{"SHORTLINE_SERVER": api.URL}, "", "import", "bad.csv", "--dry-run",
+		"--map", "id=My key")
 	want := `reads csv:
   id           from My key
   name         from Name
@@ -166,10 +183,12 @@ func TestImportDryRunSendsNothing(t *testing.T) {
   not read:    colour
 1 rows are good, 1 are bad; nothing was sent
 `
-	if _, _, _, n := api.last(); got.code != 0 || got.stdout != want || !strings.HasPrefix(got.stderr, "line 3 (store 2): lat: ") || n != 0 {
+	if _, _, _, n := api.last(); got.code != 0 || got.stdout != want ||
+		!strings.HasPrefix(got.stderr, "line 3 (store 2): lat: ") || n != 0 {
 		t.Errorf("%+v, %d requests", got, n)
 	}
-	if got := shell(t, nil, "", "import", "bad.csv", "--dry-run"); got.code != 0 || !strings.Contains(got.stderr, "no column has ids, so they are made of name, ") {
+	if got := shell(t, nil, "", "import", "bad.csv", "--dry-run"); got.code != 0 ||
+		!strings.Contains(got.stderr, "no column has ids, so they are made of name, ") {
 		t.Errorf("without a column for the id: %+v", got)
 	}
 }
@@ -198,7 +217,8 @@ func TestImportKeepsTheOrderOfRowsOfOneStore(t *testing.T) {
 	}
 	write(t, "stores.csv", rows.String())
 	got := shell(t, map[string]string{"SHORTLINE_SERVER": api.URL}, "", "import", "stores.csv").timeless()
-	if got.stdout != "imported 10000, unchanged 0, rejected 0 in T\n" || together.Load() != 1 || !strings.Contains(api.stores["twice"], "Name 9500") {
+	if got.stdout != "imported 10000, unchanged 0, rejected 0 in T\n" || together.Load() != 1 ||
+		!strings.Contains(api.stores["twice"], "Name 9500") {
 		t.Errorf("%+v, %d at a time, the last is %s", got, together.Load(), api.stores["twice"])
 	}
 }
@@ -214,7 +234,11 @@ func TestImportStopsWhenTheServerRefuses(t *testing.T) {
 		}
 		return r.Method == http.MethodPost
 	}
-	if got := shell(t, env, "", "import", "stores.csv"); got != (ran{1, "", "shortline: import stores.csv: an API key is needed (401 Unauthorized); pass --key or set SHORTLINE_KEY\n"}) {
+	if got := shell(t, env,
+		"", "import", "stores.csv"); got != (ran{
+		1, "",
+		"shortline: import stores.csv: an API key is needed (401 Unauthorized); pass --key or set SHORTLINE_KEY\n",
+	}) {
 		t.Errorf("no key: %+v", got)
 	}
 	var n atomic.Int32
@@ -226,7 +250,8 @@ func TestImportStopsWhenTheServerRefuses(t *testing.T) {
 		return false
 	}
 	got := shell(t, env, "", "import", "stores.csv")
-	if got.code != 1 || got.stdout != "" || !strings.Contains(got.stderr, "rows are in: disk full (500") || !strings.Contains(got.stderr, "running it again is safe") {
+	if got.code != 1 || got.stdout != "" || !strings.Contains(got.stderr, "rows are in: disk full (500") ||
+		!strings.Contains(got.stderr, "running it again is safe") {
 		t.Errorf("half way: %+v", got)
 	}
 	api.answer = func(w http.ResponseWriter, r *http.Request, body []byte) bool {
@@ -235,7 +260,8 @@ func TestImportStopsWhenTheServerRefuses(t *testing.T) {
 		}
 		return r.Method == http.MethodPost
 	}
-	if got := shell(t, env, "", "import", "stores.csv"); got.code != 1 || !strings.Contains(got.stderr, "answered for 1 rows of 1000") {
+	if got := shell(t, env, "", "import", "stores.csv"); got.code != 1 ||
+		!strings.Contains(got.stderr, "answered for 1 rows of 1000") {
 		t.Errorf("rows are lost: %+v", got)
 	}
 }
@@ -256,7 +282,9 @@ func TestImportInterrupted(t *testing.T) {
 	}
 	write(t, "stores.csv", csvRows(50_000))
 	got := shellContext(t, ctx, env, "", "import", "stores.csv")
-	if got.code != 1 || got.stdout != "" || !regexp.MustCompile(`^shortline: import stores.csv: interrupted near line \d+, at least \d+ rows are in; running it again is safe`).MatchString(got.stderr) {
+	if got.code != 1 || got.stdout != "" ||
+		!regexp.MustCompile(`^shortline: import stores.csv: interrupted near line \d+, at least \d+ rows are in; `+
+			`running it again is safe`).MatchString(got.stderr) {
 		t.Errorf("%+v", got)
 	}
 }
@@ -269,7 +297,9 @@ func TestImportFromAStdinThatNeverEnds(t *testing.T) {
 	var stdout, stderr safeBuffer
 	done := make(chan error)
 	go func() {
-		done <- run(ctx, []string{"import", "-", "--format", "csv", "--server", api.URL}, func(string) string { return "" }, never, &stdout, &stderr)
+		done <- run(ctx, []string{"import", "-", "--format", "csv", "--server", api.URL}, func(string) string {
+			return ""
+		}, never, &stdout, &stderr)
 	}()
 	_, _ = io.WriteString(pen, "id,name,lat,lng\na,A,1,1\n")
 	cancel()
@@ -292,7 +322,8 @@ func TestImportOfWhatIsNoFile(t *testing.T) {
 		}
 	}
 	write(t, "stores.csv", csvRows(1))
-	if got := shell(t, env, "", "import", "stores.csv", "--rejects", "nosuch/file"); got.code != 1 || !strings.Contains(got.stderr, "--rejects: ") {
+	if got := shell(t, env, "", "import", "stores.csv", "--rejects", "nosuch/file"); got.code != 1 ||
+		!strings.Contains(got.stderr, "--rejects: ") {
 		t.Errorf("%+v", got)
 	}
 }
@@ -303,7 +334,8 @@ func TestPlainProgress(t *testing.T) {
 	p.update(50, 10)
 	p.say("line 3: bad")
 	p.close(true)
-	if got := out.String(); !strings.HasPrefix(got, "10 rows so far (25% of the file read), ") || !strings.HasSuffix(got, "\nline 3: bad\n") {
+	if got := out.String(); !strings.HasPrefix(got, "10 rows so far (25% of the file read), ") ||
+		!strings.HasSuffix(got, "\nline 3: bad\n") {
 		t.Errorf("%q", got)
 	}
 }

@@ -46,8 +46,10 @@ interrupted, run it again with the same file and API key: no key is lost.`,
 	flags := cmd.Flags()
 	flags.StringVar(&name, "name", "", "`name` of who or what the key is for")
 	flags.StringSliceVar(&scopes, "scope", nil, "`scope` that the key has; may be given several times")
-	flags.StringSliceVar(&stores, "store", nil, "`id` of a store that queue:write is for; may be given several times (default: all)")
-	flags.StringVar(&expires, "expires", "", "when the key ends by itself: after a `time` such as 90d or 12h, or at the end of a day such as 2027-12-31 (default: never)")
+	flags.StringSliceVar(&stores, "store", nil,
+		"`id` of a store that queue:write is for; may be given several times (default: all)")
+	flags.StringVar(&expires, "expires", "", "when the key ends by itself: after a `time` such as 90d or 12h, "+
+		"or at the end of a day such as 2027-12-31 (default: never)")
 	flags.BoolVar(&asJSON, "json", false, "print what the API answered")
 	to := newAdminTarget(a, flags)
 	var each eachStore
@@ -83,7 +85,8 @@ interrupted, run it again with the same file and API key: no key is lost.`,
 		if _, err := fmt.Fprintln(a.stdout, printable(answer.Secret)); err != nil {
 			return fmt.Errorf("keys create: the key %s could not be printed, revoke it: %w", answer.ID, err)
 		}
-		_, err = fmt.Fprintf(a.stderr, "This is the key %s; keep it now, it will not be shown again.\n", printable(string(answer.ID)))
+		_, err = fmt.Fprintf(a.stderr, "This is the key %s; keep it now, it will not be shown again.\n",
+			printable(string(answer.ID)))
 		return err
 	}
 	return cmd
@@ -91,7 +94,8 @@ interrupted, run it again with the same file and API key: no key is lost.`,
 
 func newKeysListCommand(a *app) *cobra.Command {
 	var asJSON bool
-	cmd := &cobra.Command{Use: "list", Short: "list the keys, revoked ones too", Long: `Lists the keys, revoked and expired ones too, with the hour (UTC) in which each was
+	cmd := &cobra.Command{Use: "list", Short: "list the keys, revoked ones too",
+		Long: `Lists the keys, revoked and expired ones too, with the hour (UTC) in which each was
 last used at any node of any region. That is written once a minute; a live
 connection counts when it is opened.`, Args: cobra.NoArgs}
 	cmd.Flags().BoolVar(&asJSON, "json", false, "print what the API answered")
@@ -108,7 +112,8 @@ connection counts when it is opened.`, Args: cobra.NoArgs}
 		if asJSON {
 			return printRaw(a.stdout, answer.Raw)
 		}
-		t := table{head: []string{"NAME", "ID", "SCOPES", "STORES", "CREATED", "LAST USED", "EXPIRES", "REVOKED"}, right: make([]bool, 8)}
+		t := table{head: []string{"NAME", "ID", "SCOPES", "STORES", "CREATED", "LAST USED", "EXPIRES", "REVOKED"},
+			right: make([]bool, 8)}
 		for _, k := range answer.Keys {
 			revoked, expires, used := "-", "-", "-"
 			if k.LastUsedAt != nil {
@@ -121,7 +126,8 @@ connection counts when it is opened.`, Args: cobra.NoArgs}
 				revoked = k.RevokedAt.Format(time.DateOnly)
 			}
 			scopes := slices.Sorted(slices.Values(as[string](k.Scopes)))
-			t.add(k.Name, string(k.ID), strings.Join(scopes, ","), storesText(k.Stores), k.CreatedAt.Format(time.DateOnly), used, expires, revoked)
+			t.add(k.Name, string(k.ID), strings.Join(scopes, ","), storesText(k.Stores),
+				k.CreatedAt.Format(time.DateOnly), used, expires, revoked)
 		}
 		return t.print(a.stdout, terminalWidth(a.stdout), a.bold)
 	}
@@ -183,7 +189,8 @@ goes on for --overlap, so that whoever uses it can change over.`,
 		if _, err := fmt.Fprintln(a.stdout, printable(answer.Secret)); err != nil {
 			return fmt.Errorf("keys rotate: the key %s could not be printed, revoke it: %w", answer.ID, err)
 		}
-		_, err = fmt.Fprintf(a.stderr, "This is the key %s; keep it now, it will not be shown again. %s ends in %v.\n", printable(string(answer.ID)), args[0], overlap)
+		_, err = fmt.Fprintf(a.stderr, "This is the key %s; keep it now, it will not be shown again. %s ends in %v.\n",
+			printable(string(answer.ID)), args[0], overlap)
 		return err
 	}
 	return cmd

@@ -21,15 +21,22 @@ func TestQueueLine(t *testing.T) {
 		opening client.Opening
 		want    string
 	}{
-		{ago(4*time.Second, client.Queue{Length: 7, WaitS: 420, WaitHighS: 600, Basis: client.BasisReport}), client.Opening{Open: &yes}, "7 in line, wait 7-10 min, updated 4 s ago"},
+		{ago(4*time.Second, client.Queue{Length: 7, WaitS: 420, WaitHighS: 600, Basis: client.BasisReport}),
+			client.Opening{Open: &yes}, "7 in line, wait 7-10 min, updated 4 s ago"},
 		{ago(0, client.Queue{Basis: client.BasisReport}), client.Opening{}, "0 in line, no wait, updated now"},
-		{ago(25*time.Minute, client.Queue{Length: 7, WaitS: 240, WaitHighS: 600, Basis: client.BasisReportAndUsual}), client.Opening{}, "wait 4-10 min, 7 in line 25 min ago"},
-		{ago(5*time.Hour, client.Queue{WaitS: 240, WaitHighS: 600, Basis: client.BasisUsual}), client.Opening{}, "usually 4-10 min at this hour, last report 5 h ago"},
-		{ago(time.Minute, client.Queue{Length: 15, WaitS: 900, WaitHighS: 900, ReportedWaitS: 900, Basis: client.BasisReport}), client.Opening{}, "wait 15 min, updated 60 s ago"},
-		{ago(5*time.Hour, client.Queue{Basis: client.BasisNothing}), client.Opening{}, "not known, last report 5 h ago"},
+		{ago(25*time.Minute, client.Queue{Length: 7, WaitS: 240, WaitHighS: 600, Basis: client.BasisReportAndUsual}),
+			client.Opening{}, "wait 4-10 min, 7 in line 25 min ago"},
+		{ago(5*time.Hour, client.Queue{WaitS: 240, WaitHighS: 600, Basis: client.BasisUsual}), client.Opening{},
+			"usually 4-10 min at this hour, last report 5 h ago"},
+		{ago(time.Minute, client.Queue{Length: 15, WaitS: 900, WaitHighS: 900, ReportedWaitS: 900,
+			Basis: client.BasisReport}), client.Opening{}, "wait 15 min, updated 60 s ago"},
+		{ago(5*time.Hour, client.Queue{Basis: client.BasisNothing}), client.Opening{},
+			"not known, last report 5 h ago"},
 		{client.Queue{ID: "a", Basis: client.BasisNothing}, client.Opening{}, "not known, no report"},
-		{ago(0, client.Queue{Length: 60, WaitS: 3600, WaitHighS: 4000, Basis: client.BasisReport, ClosesFirst: true}), client.Opening{Open: &yes}, "closes before you would be served, last report now"},
-		{ago(0, client.Queue{Basis: client.BasisNothing}), client.Opening{Open: &no, OpensAt: &opens}, "closed, opens " + opens.Format("15:04")},
+		{ago(0, client.Queue{Length: 60, WaitS: 3600, WaitHighS: 4000, Basis: client.BasisReport, ClosesFirst: true}),
+			client.Opening{Open: &yes}, "closes before you would be served, last report now"},
+		{ago(0, client.Queue{Basis: client.BasisNothing}), client.Opening{Open: &no, OpensAt: &opens},
+			"closed, opens " + opens.Format("15:04")},
 		{ago(0, client.Queue{}), client.Opening{Open: &no}, "closed"}, // a server of an older release tells a wait all the same
 	} {
 		if got := queueLine(tc.queue, tc.opening); got != "a: "+tc.want && !strings.Contains(got, "tomorrow") {

@@ -58,7 +58,9 @@ type app struct {
 
 // run executes one command line. It returns a *usageError where the command line or a setting is wrong, and whatever
 // else went wrong as an error that reads well in one line.
-func run(ctx context.Context, args []string, getenv func(string) string, stdin io.Reader, stdout, stderr io.Writer) error {
+func run(
+	ctx context.Context, args []string, getenv func(string) string, stdin io.Reader, stdout, stderr io.Writer,
+) error {
 	a := &app{stdin: stdin, stdout: stdout, stderr: stderr, getenv: getenv, version: cmp.Or(version, builtVersion())}
 	return a.run(ctx, args)
 }

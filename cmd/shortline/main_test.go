@@ -64,15 +64,18 @@ func TestExitCodes(t *testing.T) {
 		{"import x.csv --map lng", 2, "not of the form field=column"},
 		{"import x.csv --map logitude=x", 2, "there is no field"},
 		{"import x.csv --map id=x --map id=y", 2, "two columns for id"},
-		{"nearby 1,2 --server " + gone.URL, 1, "cannot reach " + gone.URL + ": connection refused; is `shortline serve` running? set --server"},
+		{"nearby 1,2 --server " + gone.URL, 1,
+			"cannot reach " + gone.URL + ": connection refused; is `shortline serve` running? set --server"},
 		{"keys list --admin-server " + gone.URL, 1, "set --admin-server"},
 	} {
 		t.Run(tc.args, func(t *testing.T) {
-			got := shell(t, map[string]string{"SHORTLINE_SERVER": api.URL, "SHORTLINE_ADMIN_SERVER": api.URL}, "", strings.Fields(tc.args)...)
+			got := shell(t, map[string]string{"SHORTLINE_SERVER": api.URL, "SHORTLINE_ADMIN_SERVER": api.URL},
+				"", strings.Fields(tc.args)...)
 			if got.code != tc.code || !strings.Contains(got.stderr, tc.stderr) {
 				t.Errorf("exit code %d, stderr %q; want %d with %q", got.code, got.stderr, tc.code, tc.stderr)
 			}
-			if tc.code != 0 && (strings.Count(got.stderr, "\n") != 1 || !strings.HasPrefix(got.stderr, "shortline: ") || got.stdout != "") {
+			if tc.code != 0 && (strings.Count(got.stderr, "\n") != 1 || !strings.HasPrefix(got.stderr, "shortline: ") ||
+				got.stdout != "") {
 				t.Errorf("not one line on stderr alone: %q, stdout %q", got.stderr, got.stdout)
 			}
 			if tc.code == 0 && got.stdout == "" {
@@ -97,7 +100,8 @@ func TestNegativeArguments(t *testing.T) {
 		{"queue set a 15m", "POST /v1/stores/a/queue", `{"wait_s":900}`},
 		{"queue set a unknown", "POST /v1/stores/a/queue", `{"length":null}`},
 		{"queue set a closed", "POST /v1/stores/a/queue", `{"closed_until":"today"}`},
-		{"queue set a closed 2026-12-24T09:00:00+01:00", "POST /v1/stores/a/queue", `{"closed_until":"2026-12-24T08:00:00Z"}`},
+		{"queue set a closed 2026-12-24T09:00:00+01:00", "POST /v1/stores/a/queue",
+			`{"closed_until":"2026-12-24T08:00:00Z"}`},
 		{"queue set a open", "POST /v1/stores/a/queue", `{"closed_until":"1970-01-01T00:00:00Z"}`},
 	} {
 		got := shell(t, map[string]string{"SHORTLINE_SERVER": api.URL}, "", strings.Fields(tc.args)...)
@@ -111,7 +115,8 @@ func TestNearby(t *testing.T) {
 	t.Chdir(t.TempDir())
 	api := newFakeAPI(t)
 	env := map[string]string{"SHORTLINE_SERVER": api.URL}
-	got := shell(t, env, "", "nearby", "1,2", "--radius", "1km", "--sort", "distance", "--open-now", "--max-wait", "10m", "--tag", "wifi", "--tag", "a b", "--brand", "B")
+	got := shell(t, env, "", "nearby", "1,2", "--radius", "1km", "--sort", "distance", "--open-now", "--max-wait",
+		"10m", "--tag", "wifi", "--tag", "a b", "--brand", "B")
 	want := `NAME         DISTANCE  LINE       WAIT  OPEN  UPDATED  ID
 Café Müller     212 m     4    3-5 min  yes   3 s ago  a
 evil [2J        12 km     -  not known  ?     never    b
@@ -119,7 +124,8 @@ evil [2J        12 km     -  not known  ?     never    b
 	if got.stdout != want {
 		t.Errorf("printed\n%s\nwant\n%s%s", got.stdout, want, got.stderr)
 	}
-	if request, _, auth, _ := api.last(); request != "GET /v1/nearby?brand=B&lat=1&lng=2&max_wait=600&open_now=true&radius=1km&sort=distance&tag=wifi&tag=a+b" || auth != "" {
+	if request, _, auth, _ := api.last(); request != "GET /v1/nearby?brand=B&lat=1&lng=2&max_wait=600&open_now=true"+
+		"&radius=1km&sort=distance&tag=wifi&tag=a+b" || auth != "" {
 		t.Errorf("asked %s with %q", request, auth)
 	}
 	if got := shell(t, env, "", "nearby", "1,2", "--json"); got.stdout != nearbyJSON+"\n" {
@@ -129,7 +135,8 @@ evil [2J        12 km     -  not known  ?     never    b
 		reply(w, 200, `{"stores":[]}`)
 		return true
 	}
-	if got := shell(t, env, "", "nearby", "1,2"); got.code != 0 || got.stdout != "" || !strings.Contains(got.stderr, "larger --radius") {
+	if got := shell(t, env, "", "nearby", "1,2"); got.code != 0 || got.stdout != "" ||
+		!strings.Contains(got.stderr, "larger --radius") {
 		t.Errorf("nothing near: %+v", got)
 	}
 }
@@ -153,18 +160,26 @@ func TestQueueSetAndGet(t *testing.T) {
 		body   string
 		want   ran
 	}{
-		{"older", 200, `{"id":"a","length":3,"updated_at":"2026-11-23T09:00:00Z","age_s":60,"applied":false,"reason":"observed_at is older"}`,
-			ran{1, "a: 3 in line, no wait, updated 60 s ago\n", "shortline: queue set a: not applied: observed_at is older\n"}},
-		{"clamped", 200, `{"id":"a","length":0,"updated_at":"2026-11-23T09:00:00Z","age_s":0,"applied":true,"clamped":true}`,
+		{"older", 200, `{"id":"a","length":3,"updated_at":"2026-11-23T09:00:00Z","age_s":60,"applied":false,` +
+			`"reason":"observed_at is older"}`,
+			ran{1, "a: 3 in line, no wait, updated 60 s ago\n",
+				"shortline: queue set a: not applied: observed_at is older\n"}},
+		{"clamped", 200,
+			`{"id":"a","length":0,"updated_at":"2026-11-23T09:00:00Z","age_s":0,"applied":true,"clamped":true}`,
 			ran{0, "a: 0 in line, no wait, updated now (brought back into 0 to 1000000)\n", ""}},
 		{"no key", 401, `{"detail":"an API key is needed"}`,
-			ran{1, "", "shortline: queue set a: an API key is needed (401 Unauthorized); pass --key or set SHORTLINE_KEY\n"}},
+			ran{1, "",
+				"shortline: queue set a: an API key is needed (401 Unauthorized); pass --key or set SHORTLINE_KEY\n"}},
 		{"no scope", 403, `{"detail":"the key lacks queue:write"}`,
-			ran{1, "", "shortline: queue set a: the key lacks queue:write (403 Forbidden); use a key that may do this: shortline keys create --help\n"}},
+			ran{1, "", "shortline: queue set a: the key lacks queue:write (403 Forbidden); use a key that may do " +
+				"this: shortline keys create --help\n"}},
 		{"unknown", 404, `{"detail":"there is no store a"}`,
 			ran{1, "", "shortline: queue set a: there is no store a (404 Not Found)\n"}},
 	} {
-		api.answer = func(w http.ResponseWriter, _ *http.Request, _ []byte) bool { reply(w, tc.status, tc.body); return true }
+		api.answer = func(w http.ResponseWriter, _ *http.Request, _ []byte) bool {
+			reply(w, tc.status, tc.body)
+			return true
+		}
 		if got := shell(t, env, "", "queue", "set", "a", "--delta", "-3"); got != tc.want {
 			t.Errorf("%s:\n%+v\nwant\n%+v", tc.name, got, tc.want)
 		}
@@ -194,15 +209,19 @@ func TestQueueWatchPrintsChanges(t *testing.T) {
 			cancel()
 			fallthrough
 		default:
-			reply(w, 200, strings.ReplaceAll(`{"id":"a", "length":L,"updated_at":"2026-11-23T09:00:00Z","age_s":`+string(rune('0'+n))+`}`, "L", strings.Replace(now, "end", "2", 1)))
+			reply(w, 200,
+				strings.ReplaceAll(`{"id":"a", "length":L,"updated_at":"2026-11-23T09:00:00Z","age_s":`+
+					string(rune('0'+n))+`}`, "L", strings.Replace(now, "end", "2", 1)))
 		}
 		return true
 	}
-	got := shellContext(t, ctx, map[string]string{"SHORTLINE_SERVER": api.URL}, "", "queue", "watch", "a", "--interval", "1ms", "--json")
+	got := shellContext(t, ctx, map[string]string{"SHORTLINE_SERVER": api.URL}, "", "queue", "watch", "a", "--interval",
+		"1ms", "--json")
 	want := `{"id":"a","length":1,"updated_at":"2026-11-23T09:00:00Z","age_s":1}
 {"id":"a","length":2,"updated_at":"2026-11-23T09:00:00Z","age_s":5}
 `
-	if got.code != 0 || got.stdout != want || got.stderr != "a: ouch (500 Internal Server Error); trying on\nthe service answers again\n" {
+	if got.code != 0 || got.stdout != want ||
+		got.stderr != "a: ouch (500 Internal Server Error); trying on\nthe service answers again\n" {
 		t.Errorf("%+v", got)
 	}
 	if request, _, _, _ := api.last(); request != "GET /v1/stores/a/queue?consistency=eventual" {
@@ -212,7 +231,8 @@ func TestQueueWatchPrintsChanges(t *testing.T) {
 		reply(w, 404, `{"detail":"no store x"}`)
 		return true
 	}
-	if got := shell(t, map[string]string{"SHORTLINE_SERVER": api.URL}, "", "queue", "watch", "x"); got.code != 1 || !strings.Contains(got.stderr, "x: no store x") {
+	if got := shell(t, map[string]string{"SHORTLINE_SERVER": api.URL}, "", "queue", "watch", "x"); got.code != 1 ||
+		!strings.Contains(got.stderr, "x: no store x") {
 		t.Errorf("an unknown store: %+v", got)
 	}
 }
@@ -221,19 +241,23 @@ func TestKeys(t *testing.T) {
 	t.Chdir(t.TempDir())
 	api := newFakeAPI(t)
 	env := map[string]string{"SHORTLINE_ADMIN_SERVER": api.URL}
-	got := shell(t, env, "", "keys", "create", "--name", "till", "--scope", "queue:write", "--store", "a,b", "--store", "c")
-	if _, body, _, _ := api.last(); got.stdout != "sl_kkkkkkkkkkkkkkkk_secret\n" || !strings.Contains(got.stderr, "will not be shown again") ||
+	got := shell(t, env, "", "keys", "create", "--name", "till", "--scope", "queue:write", "--store",
+		"a,b", "--store", "c")
+	if _, body, _, _ := api.last(); got.stdout != "sl_kkkkkkkkkkkkkkkk_secret\n" ||
+		!strings.Contains(got.stderr, "will not be shown again") ||
 		body != `{"name":"till","scopes":["queue:write"],"stores":["a","b","c"]}` {
 		t.Errorf("create: %+v, sent %s", got, body)
 	}
-	want := "NAME  ID  SCOPES       STORES        CREATED     LAST USED       EXPIRES  REVOKED\ntill  k1  queue:write  a and 1 more  2026-11-23  2026-11-23 17h  -        2026-11-24\n"
+	want := "NAME  ID  SCOPES       STORES        CREATED     LAST USED       EXPIRES  REVOKED\n" +
+		"till  k1  queue:write  a and 1 more  2026-11-23  2026-11-23 17h  -        2026-11-24\n"
 	if got := shell(t, env, "", "keys", "list"); got.stdout != want {
 		t.Errorf("list: %+v", got)
 	}
 	if got := shell(t, env, "", "keys", "revoke", "k1"); got.stdout != "revoked k1 (till)\n" {
 		t.Errorf("revoke: %+v", got)
 	}
-	if got := shell(t, env, "", "keys", "revoke", "k2"); got.code != 1 || !strings.Contains(got.stderr, "there is no key k2; see: shortline keys list") {
+	if got := shell(t, env, "", "keys", "revoke", "k2"); got.code != 1 ||
+		!strings.Contains(got.stderr, "there is no key k2; see: shortline keys list") {
 		t.Errorf("revoke an unknown one: %+v", got)
 	}
 }
@@ -264,8 +288,10 @@ func TestLocalAdminKey(t *testing.T) {
 		}
 	}
 	a := &app{getenv: func(string) string { return "" }}
-	for server, want := range map[string]bool{"http://localhost:1": true, "http://[::1]:1": true, "http://127.9.9.9": true,
-		"http://example.com": false, "http://localhost.example.com": false, "http://10.0.0.1": false, "http://127.0.0.1@example.com": false} {
+	for server, want := range map[string]bool{"http://localhost:1": true, "http://[::1]:1": true,
+		"http://127.9.9.9":   true,
+		"http://example.com": false, "http://localhost.example.com": false, "http://10.0.0.1": false,
+		"http://127.0.0.1@example.com": false} {
 		if got := (&target{app: a, server: server, writes: true}).localKey() != ""; got != want {
 			t.Errorf("the key is sent to %s: %v", server, got)
 		}
@@ -288,8 +314,10 @@ func TestTableGivesWayToNarrowTerminals(t *testing.T) {
 func TestWords(t *testing.T) {
 	for want, got := range map[string]string{
 		"999 m": distance(999.4), "1.0 km": distance(999.6), "9.9 km": distance(9949), "10 km": distance(9951),
-		"none": waitRange(0, 0), "1 min": waitRange(20, 40), "1-2 min": waitRange(60, 120), "7 min": waitRange(420, 425), "2.0-3.0 h": waitRange(7200, 10800),
-		"now": ago(0), "89 s ago": ago(89 * time.Second), "90 min ago": ago(90*time.Minute - 1), "2 h ago": ago(90 * time.Minute), "3 d ago": ago(72 * time.Hour),
+		"none": waitRange(0, 0), "1 min": waitRange(20, 40), "1-2 min": waitRange(60, 120),
+		"7 min": waitRange(420, 425), "2.0-3.0 h": waitRange(7200, 10800),
+		"now": ago(0), "89 s ago": ago(89 * time.Second), "90 min ago": ago(90*time.Minute - 1),
+		"2 h ago": ago(90 * time.Minute), "3 d ago": ago(72 * time.Hour),
 	} {
 		if got != want {
 			t.Errorf("%s, want %s", got, want)

@@ -33,7 +33,8 @@ Closed stores have no line. Times are on the store's clock.`,
 		Args: cobra.RangeArgs(1, 2),
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&query.Radius, "radius", "", "how `far`: metres, or with a unit such as 800m, 1km, 2mi (the server's default is 5km)")
+	flags.StringVar(&query.Radius,
+		"radius", "", "how `far`: metres, or with a unit such as 800m, 1km, 2mi (the server's default is 5km)")
 	flags.IntVar(&query.Limit, "limit", 0, "how `many` stores, 1 to 100 (the server's default is 5)")
 	flags.StringVar(&query.Sort, "sort", "", "`order`: distance, wait or fastest (the server's default is distance)")
 	flags.BoolVar(&query.OpenNow, "open-now", false, "only stores that are open")
@@ -41,7 +42,8 @@ Closed stores have no line. Times are on the store's clock.`,
 	flags.StringArrayVar(&query.Tags, "tag", nil, "only stores with this `tag`; may be given several times")
 	flags.StringVar(&query.Brand, "brand", "", "only stores of this `brand`")
 	flags.BoolVar(&asJSON, "json", false, "print what the API answered; with --watch a line of JSON for each change")
-	flags.BoolVar(&watching, "watch", false, "go on: print each line that changes, and the table again when other stores are near, until Ctrl-C")
+	flags.BoolVar(&watching, "watch", false,
+		"go on: print each line that changes, and the table again when other stores are near, until Ctrl-C")
 	to := newTarget(a, flags, false)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		at, err := geo.ParsePoint(strings.Join(args, ","))
@@ -52,8 +54,10 @@ Closed stores have no line. Times are on the store's clock.`,
 			return usagef(cmd, "--limit 0 asks for nothing; 1 to 100 are possible")
 		}
 		query.Lat, query.Lng, query.MaxWait = at.Lat, at.Lng, maxWait.value
-		if watching && (query.Sort != "" || query.OpenNow || query.MaxWait != nil || len(query.Tags) > 0 || query.Brand != "") {
-			return usagef(cmd, "--watch follows the nearest stores, whichever they are: leave --sort, --open-now, --max-wait, --tag and --brand out")
+		if watching &&
+			(query.Sort != "" || query.OpenNow || query.MaxWait != nil || len(query.Tags) > 0 || query.Brand != "") {
+			return usagef(cmd, "--watch follows the nearest stores, whichever they are: leave --sort, --open-now, "+
+				"--max-wait, --tag and --brand out")
 		}
 		c, err := to.client(nil)
 		if err != nil {
@@ -107,7 +111,8 @@ func printNearby(a *app, answer *client.NearbyAnswer) error {
 		_, err := fmt.Fprintln(a.stderr, "no store fits; try a larger --radius or fewer filters")
 		return err
 	}
-	t := table{head: []string{"NAME", "DISTANCE", "LINE", "WAIT", "OPEN", "UPDATED", "ID"}, right: []bool{false, true, true, true, false, false, false}}
+	t := table{head: []string{"NAME", "DISTANCE", "LINE", "WAIT", "OPEN", "UPDATED", "ID"},
+		right: []bool{false, true, true, true, false, false, false}}
 	for _, s := range answer.Stores {
 		line, wait, open, updated := lineCells(&s)
 		t.add(s.Name, distance(s.DistanceM), line, wait, open, updated, string(s.ID))

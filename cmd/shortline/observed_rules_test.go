@@ -101,7 +101,8 @@ func (t told) faults(expr string, records map[string]bool, other map[string]bool
 // find returns what is told under a name, or of the histogram whose series has the name.
 func (t told) find(name string) *toldMetric {
 	for _, suffix := range []string{"", "_bucket", "_sum", "_count"} {
-		if base, ok := strings.CutSuffix(name, suffix); ok && t[base] != nil && (suffix == "" || t[base].kind == "histogram") {
+		if base, ok := strings.CutSuffix(name, suffix); ok && t[base] != nil &&
+			(suffix == "" || t[base].kind == "histogram") {
 			return t[base]
 		}
 	}
@@ -141,7 +142,9 @@ func (w *world) testRules(told told) {
 	for name := range w.scrape(w.Nodes()[0].Admin()) {
 		other[name] = true
 	}
-	if faults := told.faults(`shortline_nosuch + up{job="x"} + shortline_db_role{role="king"} + shortline_db_role{crown="x"}`, recorded, other); len(faults) != 3 {
+	if faults := told.faults(
+		`shortline_nosuch + up{job="x"} + shortline_db_role{role="king"} + shortline_db_role{crown="x"}`, recorded,
+		other); len(faults) != 3 {
 		w.Errorf("the test finds no faults: %q", faults)
 	}
 	for _, r := range append(records, alerts...) {

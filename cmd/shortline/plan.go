@@ -44,7 +44,8 @@ type planFlags struct {
 func newPlanCommand(a *app) *cobra.Command {
 	var p planFlags
 	cmd := &cobra.Command{
-		Use: "plan", Short: "what does it take? nodes, memory, bandwidth, cost, availability", Long: planHelp, Args: cobra.NoArgs,
+		Use: "plan", Short: "what does it take? nodes, memory, bandwidth, cost, availability", Long: planHelp,
+		Args: cobra.NoArgs,
 		Example: `  shortline plan --preset small
   shortline plan --preset large --keep-years 1 --explain
   shortline plan --stores 3000 --people 20000 --update-every 30 --regions 2 -o json`,
@@ -56,17 +57,21 @@ func newPlanCommand(a *app) *cobra.Command {
 	f.Float64Var(&p.in.Follows, "follows", 0, "`stores` that one of them follows")
 	f.Float64Var(&p.in.SearchesPerH, "searches-per-hour", 0, "searches an `hour` of one of them")
 	f.Float64Var(&p.in.UpdateEveryS, "update-every", 0, "mean `seconds` between two updates of one store")
-	f.Float64Var(&p.in.EventsPerDay, "events-per-day", 0, "updates a `day` of all stores together, instead of --update-every")
+	f.Float64Var(&p.in.EventsPerDay, "events-per-day", 0,
+		"updates a `day` of all stores together, instead of --update-every")
 	f.Float64Var(&p.in.ReadsPerWrite, "reads-per-write", 0, "`reads` a write, beside the searches of connected people")
 	f.Float64Var(&p.in.Peak, "peak", 0, "how many `times` the mean the busiest hour has")
 	f.Float64Var(&p.in.Regions, "regions", 0, "how many `regions`")
-	f.Float64Var(&p.in.RegionsLost, "regions-lost", 0, "how many `regions` may be gone while the others bear everything")
+	f.Float64Var(&p.in.RegionsLost, "regions-lost", 0,
+		"how many `regions` may be gone while the others bear everything")
 	f.Float64Var(&p.in.KeptYears, "keep-years", 0, "`years` of hourly history")
 	f.BoolVar(&p.in.ArchiveEvents, "archive-events", false, "keep every update that long too, in a bucket")
 	f.Float64Var(&p.roundTripMS, "round-trip-ms", 0, "`milliseconds` to the nearest standby and back")
-	f.Float64Var(&p.in.Availability, "region-availability", 0, "`per cent` of the time in which a region is up, such as 99.9")
+	f.Float64Var(&p.in.Availability, "region-availability", 0,
+		"`per cent` of the time in which a region is up, such as 99.9")
 	f.Float64Var(&p.in.OutagesPerYear, "outages-per-year", 0, "`outages` of a region in a year")
-	f.StringToStringVar(&p.figures, "figure", nil, "`name=value` of a figure that is other than --explain shows it; may be given several times")
+	f.StringToStringVar(&p.figures, "figure", nil,
+		"`name=value` of a figure that is other than --explain shows it; may be given several times")
 	f.StringVar(&p.prices, "prices", "", "`file` with prices, instead of the examples")
 	f.BoolVar(&p.printPrices, "print-prices", false, "print the example prices as YAML, and nothing else")
 	f.BoolVar(&p.explain, "explain", false, "show each formula with its numbers, and where each figure is from")
@@ -113,7 +118,8 @@ func (p *planFlags) compute(cmd *cobra.Command) (*plan.Plan, error) {
 	}
 	prices, err := plan.ParsePrices(text)
 	if err != nil {
-		return nil, usagef(cmd, "--prices %s: %w (shortline plan --print-prices shows a list that is right)", p.prices, joinFaults(err))
+		return nil, usagef(cmd, "--prices %s: %w (shortline plan --print-prices shows a list that is right)",
+			p.prices, joinFaults(err))
 	}
 	return plan.New(in, figures, prices)
 }
@@ -194,7 +200,9 @@ func printCapacity(a *app, p *plan.Plan, explain bool) error {
 
 // machineOf says in which machine a section is done.
 func machineOf(p *plan.Plan, section string) string {
-	name := map[string]string{"Edge nodes": p.Machines.Node, "Redis Cluster": p.Machines.Redis, "PostgreSQL": p.Machines.Database}[section]
+	name := map[string]string{
+		"Edge nodes": p.Machines.Node, "Redis Cluster": p.Machines.Redis, "PostgreSQL": p.Machines.Database,
+	}[section]
 	if name == "" {
 		return ""
 	}
@@ -218,6 +226,7 @@ func explainPlan(a *app, p *plan.Plan) {
 		if what != "" {
 			what = ": " + what
 		}
-		say("  %s = %s %s%s [%s; %s]\n", f.Name, plan.Number(f.Value), strings.TrimPrefix(f.Unit, "1"), what, f.Kind, f.Source)
+		say("  %s = %s %s%s [%s; %s]\n", f.Name, plan.Number(f.Value), strings.TrimPrefix(f.Unit, "1"), what,
+			f.Kind, f.Source)
 	}
 }

@@ -21,11 +21,13 @@ func TestPlan(t *testing.T) {
 		}
 	}
 	got = shell(t, nil, "", "plan", "--preset", "large", "--explain")
-	if got.code != 0 || !strings.Contains(got.stdout, "reads_peak * (read_bytes + header_bytes)") || !strings.Contains(got.stdout, "docs/performance.md") {
+	if got.code != 0 || !strings.Contains(got.stdout, "reads_peak * (read_bytes + header_bytes)") ||
+		!strings.Contains(got.stdout, "docs/performance.md") {
 		t.Errorf("%s; explained as\n%s", got.stderr, got.stdout)
 	}
 	// The variable of a flag counts, the command line more.
-	got = shell(t, map[string]string{"SHORTLINE_EVENTS_PER_DAY": "864000", "SHORTLINE_PEAK": "9"}, "", "plan", "--peak", "4", "-o", "json")
+	got = shell(t, map[string]string{"SHORTLINE_EVENTS_PER_DAY": "864000", "SHORTLINE_PEAK": "9"},
+		"", "plan", "--peak", "4", "-o", "json")
 	var p plan.Plan
 	if err := json.Unmarshal([]byte(got.stdout), &p); err != nil {
 		t.Fatal(err)
@@ -38,7 +40,8 @@ func TestPlan(t *testing.T) {
 func TestPlanPrices(t *testing.T) {
 	got := shell(t, nil, "", "plan", "--print-prices")
 	file := filepath.Join(t.TempDir(), "prices.yaml")
-	if err := os.WriteFile(file, []byte(strings.ReplaceAll(got.stdout, "nat_usd_hour: 0.045", "nat_usd_hour: 1")), 0o600); err != nil {
+	if err := os.WriteFile(file, []byte(strings.ReplaceAll(got.stdout, "nat_usd_hour: 0.045", "nat_usd_hour: 1")),
+		0o600); err != nil {
 		t.Fatal(err)
 	}
 	got = shell(t, nil, "", "plan", "--prices", file, "--regions", "1")

@@ -60,22 +60,28 @@ func newPlanetCommand(a *app) *cobra.Command {
 	var s planetSettings
 	cmd := &cobra.Command{
 		Use: "planet", Short: "run three whole regions on this machine", Long: planetHelp, Args: cobra.NoArgs,
-		Example: "  shortline planet\n  shortline planet --wan --simulate\n  shortline planet --dir /tmp/planet --keep --stores stores.csv\n  shortline planet --dir /tmp/planet      # the same again",
+		Example: "  shortline planet\n  shortline planet --wan --simulate\n  shortline planet --dir /tmp/planet " +
+			"--keep --stores stores.csv\n  shortline planet --dir /tmp/planet      # the same again",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			s.sized = [2]bool{cmd.Flags().Changed("regions"), cmd.Flags().Changed("nodes")}
 			return a.planet(cmd.Context(), &s)
 		},
 	}
 	f := cmd.Flags()
-	f.StringVar(&s.o.Dir, "dir", "", "`folder` for everything: a new or empty one, or one that --keep left (default: a temporary one)")
+	f.StringVar(&s.o.Dir,
+		"dir", "", "`folder` for everything: a new or empty one, or one that --keep left (default: a temporary one)")
 	f.BoolVar(&s.o.Keep, "keep", false, "leave the folder there at the end")
-	f.StringSliceVar(&s.regions, "regions", as[string](planet.DefaultRegions()), "`names` of the regions; the first takes writes")
+	f.StringSliceVar(&s.regions, "regions", as[string](planet.DefaultRegions()),
+		"`names` of the regions; the first takes writes")
 	f.IntVar(&s.o.Nodes, "nodes", 2, "nodes a region")
-	f.BoolVar(&s.o.WAN, "wan", false, "delay TCP between regions, all but gossip, by the round trips there are between the real places")
+	f.BoolVar(&s.o.WAN, "wan", false,
+		"delay TCP between regions, all but gossip, by the round trips there are between the real places")
 	f.BoolVar(&s.o.Async, "async", false, "acknowledge writes before another region has them")
-	f.StringVar(&s.o.Stores, "stores", "", "import the stores of this `file` instead of the demo stores, in any form that import reads")
+	f.StringVar(&s.o.Stores,
+		"stores", "", "import the stores of this `file` instead of the demo stores, in any form that import reads")
 	f.StringVar(&s.streets, "map", "", mapUsage)
-	f.BoolVar(&s.simulate, "simulate", false, "move the queues of the stores with a daily rhythm; overwrites what is reported for them")
+	f.BoolVar(&s.simulate, "simulate", false,
+		"move the queues of the stores with a daily rhythm; overwrites what is reported for them")
 	f.Float64Var(&s.rate, "simulate-rate", 200, "simulated updates a second over all stores")
 	f.StringVar(&s.o.Program, "program", "", "shortline `binary` that the nodes run (default: this one)")
 	return cmd
@@ -210,19 +216,20 @@ func (a *app) simulatePlanet(ctx context.Context, p *planet.Planet, s *planetSet
 	}
 	next := 0
 	log := slog.New(slog.NewTextHandler(a.stderr, nil))
-	simulator, err := demo.New(demo.Config{Rate: s.rate, Log: log}, stores, func(ctx context.Context, updates []shortline.QueueUpdate) error {
-		next++
-		answer, err := clients[next%len(clients)].SetQueues(ctx, updates, client.WriteOptions{})
-		if err != nil {
-			return err
-		}
-		for _, r := range answer.Results {
-			if r.Error != nil && r.Error.Status != 404 {
-				return r.Error
+	simulator, err := demo.New(demo.Config{Rate: s.rate, Log: log}, stores,
+		func(ctx context.Context, updates []shortline.QueueUpdate) error {
+			next++
+			answer, err := clients[next%len(clients)].SetQueues(ctx, updates, client.WriteOptions{})
+			if err != nil {
+				return err
 			}
-		}
-		return nil
-	})
+			for _, r := range answer.Results {
+				if r.Error != nil && r.Error.Status != 404 {
+					return r.Error
+				}
+			}
+			return nil
+		})
 	if err != nil {
 		return err
 	}
@@ -247,7 +254,8 @@ func printPlanet(w io.Writer, p *planet.Planet, keep bool) {
 	}
 	_ = t.Flush()
 	kept := cmp.Or(map[bool]string{true: ", kept"}[keep], ", removed at the end")
-	_, _ = fmt.Fprintf(w, "\n  folder     %s%s\n  for tools  %s\n  admin key  %s\n\n", p.Dir(), kept, p.File(), p.AdminKey())
+	_, _ = fmt.Fprintf(w, "\n  folder     %s%s\n  for tools  %s\n  admin key  %s\n\n",
+		p.Dir(), kept, p.File(), p.AdminKey())
 	if len(p.Regions()) > 1 {
 		suggestPlanet(w, p)
 	}

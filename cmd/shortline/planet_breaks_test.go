@@ -58,7 +58,9 @@ func TestPlanetBreaks(t *testing.T) {
 // moves waits until another region than old takes writes, and acknowledges them.
 func (c *chaos) moves(old regions.ID, l *steadyLoad) {
 	c.Helper()
-	c.within(time.Minute, "another region than "+string(old)+" takes writes", func(v regions.Cluster) bool { return v.Primary != old && v.Operation == nil })
+	c.within(time.Minute, "another region than "+string(old)+" takes writes", func(v regions.Cluster) bool {
+		return v.Primary != old && v.Operation == nil
+	})
 	before := l.count()
 	c.eventually("writes go on", func() bool { return l.count() > before+30 })
 }
@@ -71,7 +73,8 @@ func (c *chaos) acknowledged(n *planet.Node, within time.Duration) int64 {
 	var done atomic.Int64
 	for length := range 4 {
 		all.Go(func() {
-			if _, err := c.client(n, nil).SetQueue(ctx, shortline.QueueUpdate{ID: c.stores[0], Length: &length}, client.WriteOptions{}); err == nil {
+			if _, err := c.client(n, nil).SetQueue(ctx, shortline.QueueUpdate{ID: c.stores[0], Length: &length},
+				client.WriteOptions{}); err == nil {
 				done.Add(1)
 			}
 		})
@@ -125,7 +128,9 @@ func (c *chaos) testOneWay(_ *steadyLoad, mute bool) {
 			c.check(c.Drop(r.ID, primary, planet.Everything))
 		}
 	}
-	c.within(time.Minute, "another region takes writes", func(v regions.Cluster) bool { return v.Primary != primary && v.Operation == nil })
+	c.within(time.Minute, "another region takes writes", func(v regions.Cluster) bool {
+		return v.Primary != primary && v.Operation == nil
+	})
 	c.check(c.Mend())
 }
 
@@ -152,7 +157,8 @@ func (c *chaos) testFrozenLeader(l *steadyLoad) {
 	c.check(leader.Resume())
 	c.rest()
 	if n, _ := c.view(); n.PrimaryEpoch != v.PrimaryEpoch {
-		c.Errorf("the primary moved from %s in epoch %d to %s in epoch %d", v.Primary, v.PrimaryEpoch, n.Primary, n.PrimaryEpoch)
+		c.Errorf("the primary moved from %s in epoch %d to %s in epoch %d",
+			v.Primary, v.PrimaryEpoch, n.Primary, n.PrimaryEpoch)
 	}
 }
 
@@ -182,7 +188,9 @@ func (c *chaos) readyz(base string) string {
 func (c *chaos) testFullDisk(l *steadyLoad) {
 	old := c.Region(c.Primary())
 	c.check(old.Postgres.Fill())
-	c.eventually("the log says why nothing is written", func() bool { return strings.Contains(c.out.String(), "the server's disk is full") })
+	c.eventually("the log says why nothing is written", func() bool {
+		return strings.Contains(c.out.String(), "the server's disk is full")
+	})
 	full := "the disk of " + old.Postgres.Data() + " is full (0 MiB are free): make room"
 	for _, base := range []string{old.Nodes[0].Admin(), old.Postgres.Admin()} {
 		c.eventually("readiness names the full disk", func() bool { return strings.Contains(c.readyz(base), full) })

@@ -34,11 +34,15 @@ func TestPlanetStaysCalm(t *testing.T) {
 	for end := time.Now().Add(length); time.Now().Before(end); {
 		time.Sleep(min(time.Minute, length))
 		v, ok := c.view()
-		c.say("leader %s (heard: %v), primary %s in epoch %d, %d writes", v.Leader, ok, v.Primary, v.PrimaryEpoch, l.count())
+		c.say("leader %s (heard: %v), primary %s in epoch %d, %d writes",
+			v.Leader, ok, v.Primary, v.PrimaryEpoch, l.count())
 		if ok && (v.Epoch != before.Epoch || v.Operation != nil) {
-			c.Fatalf("the primary was %s in epoch %d, and is %s in epoch %d; under way: %+v", before.Primary, before.Epoch, v.Primary, v.Epoch, v.Operation)
+			c.Fatalf("the primary was %s in epoch %d, and is %s in epoch %d; under way: %+v",
+				before.Primary, before.Epoch, v.Primary, v.Epoch, v.Operation)
 		}
 	}
 	l.settle("calm")
-	c.within(time.Minute, "the control plane answers", func(v regions.Cluster) bool { return v.Epoch == before.Epoch && v.Operation == nil })
+	c.within(time.Minute, "the control plane answers", func(v regions.Cluster) bool {
+		return v.Epoch == before.Epoch && v.Operation == nil
+	})
 }

@@ -134,14 +134,19 @@ func (s scene) nodeOf(r *planet.Region) *planet.Node { return r.Nodes[s.node%len
 
 func mishaps() []mishap {
 	type region = func(scene) *planet.Region
-	primary, standby, anyone := func(s scene) *planet.Region { return s.primary }, func(s scene) *planet.Region { return s.standbys[0] }, scene.any
+	primary, standby, anyone := func(s scene) *planet.Region { return s.primary }, func(s scene) *planet.Region {
+		return s.standbys[0]
+	}, scene.any
 	server := func(name string, whose region, begin, mend func(*planet.Database) error) mishap {
 		return mishap{name: name, begin: func(_ *chaos, s scene) (string, func() error, error) {
 			r := whose(s)
 			return string(r.ID), func() error { return mend(r.Postgres) }, begin(r.Postgres)
 		}}
 	}
-	node := func(name string, which func(scene) *planet.Node, begin func(*planet.Node) error, mend func(*chaos, *planet.Node) error) mishap {
+	node := func(
+		name string, which func(scene) *planet.Node, begin func(*planet.Node) error,
+		mend func(*chaos, *planet.Node) error,
+	) mishap {
 		return mishap{name: name, begin: func(c *chaos, s scene) (string, func() error, error) {
 			n := which(s)
 			if n == nil {
@@ -197,15 +202,21 @@ func mishaps() []mishap {
 	return append([]mishap{
 		server("PostgreSQL of the primary is killed", primary, (*planet.Database).KillServer, nothing),
 		server("PostgreSQL of a standby is killed", standby, (*planet.Database).KillServer, nothing),
-		server("PostgreSQL of the primary is frozen", primary, (*planet.Database).FreezeServer, (*planet.Database).ThawServer),
-		server("PostgreSQL of a standby is frozen", standby, (*planet.Database).FreezeServer, (*planet.Database).ThawServer),
-		server("the postmaster alone is frozen", primary, (*planet.Database).PauseServer, (*planet.Database).ResumeServer),
+		server("PostgreSQL of the primary is frozen", primary, (*planet.Database).FreezeServer,
+			(*planet.Database).ThawServer),
+		server("PostgreSQL of a standby is frozen", standby, (*planet.Database).FreezeServer,
+			(*planet.Database).ThawServer),
+		server("the postmaster alone is frozen", primary, (*planet.Database).PauseServer,
+			(*planet.Database).ResumeServer),
 		server("PostgreSQL and its agent are frozen", anyone, (*planet.Database).Pause, (*planet.Database).Resume),
-		{name: "the agent is killed, and PostgreSQL with it", begin: func(c *chaos, s scene) (string, func() error, error) {
-			d := s.any().Postgres
-			return string(s.any().ID), func() error { return c.revive(d) }, killAgent(d)
-		}},
-		server("the agent alone is frozen", anyone, func(d *planet.Database) error { return syscall.Kill(d.PID(), syscall.SIGSTOP) },
+		{name: "the agent is killed, and PostgreSQL with it",
+			begin: func(c *chaos, s scene) (string, func() error, error) {
+				d := s.any().Postgres
+				return string(s.any().ID), func() error { return c.revive(d) }, killAgent(d)
+			}},
+		server("the agent alone is frozen", anyone, func(d *planet.Database) error {
+			return syscall.Kill(d.PID(), syscall.SIGSTOP)
+		},
 			func(d *planet.Database) error { return syscall.Kill(d.PID(), syscall.SIGCONT) }),
 		node("a node is killed", some, kill, start),
 		node("a node is frozen", some, (*planet.Node).Pause, resume),
@@ -222,11 +233,14 @@ func mishaps() []mishap {
 		{name: "a Redis is killed, the others forget", begin: func(c *chaos, s scene) (string, func() error, error) {
 			r := s.any()
 			r.Redis.Kill(s.node % 3)
-			return string(r.ID), func() error { return r.Redis.Restart(c.deadline(), s.node%3) }, r.Redis.FlushAll(c.deadline())
+			return string(r.ID), func() error {
+				return r.Redis.Restart(c.deadline(), s.node%3)
+			}, r.Redis.FlushAll(c.deadline())
 		}},
 		{name: "an operator moves the primary", begin: func(c *chaos, s scene) (string, func() error, error) {
 			var answer map[string]any
-			_, err := c.client(s.nodeOf(s.standbys[1]), nil).AdminPost(c.deadline(), "switchover", map[string]any{"to": s.standbys[0].ID, "reason": "chaos"}, &answer)
+			_, err := c.client(s.nodeOf(s.standbys[1]), nil).AdminPost(c.deadline(),
+				"switchover", map[string]any{"to": s.standbys[0].ID, "reason": "chaos"}, &answer)
 			what := "to " + string(s.standbys[0].ID)
 			if err != nil { // with something else going on, a refusal is in order
 				what += ": " + err.Error()
@@ -331,7 +345,8 @@ func (c *chaos) step(n int, l *steadyLoad) {
 			c.say("step %d: and meanwhile: %s: not possible: %v", n, all[kind].name, err)
 			continue
 		}
-		c.say("step %d%s: %s: %s, for %v", n, []string{"", ", and meanwhile"}[i], all[kind].name, what, holds[i].Round(100*time.Millisecond))
+		c.say("step %d%s: %s: %s, for %v", n, []string{"", ", and meanwhile"}[i], all[kind].name, what,
+			holds[i].Round(100*time.Millisecond))
 		mends, ends = append(mends, mend), append(ends, time.Now().Add(holds[i]))
 	}
 	for i, mend := range mends {
@@ -345,7 +360,8 @@ func (c *chaos) step(n int, l *steadyLoad) {
 	v, _ := c.view()
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	c.say("step %d: at rest after %v: %s in epoch %d, sync %v; %d acknowledged, %d refused or silent, %d sessions lost", n, took.Round(100*time.Millisecond), v.Primary, v.PrimaryEpoch, v.Sync, len(l.acks), l.refused, l.lost)
+	c.say("step %d: at rest after %v: %s in epoch %d, sync %v; %d acknowledged, %d refused or silent, %d sessions lost",
+		n, took.Round(100*time.Millisecond), v.Primary, v.PrimaryEpoch, v.Sync, len(l.acks), l.refused, l.lost)
 	for _, err := range l.failed {
 		c.Error(err)
 	}
@@ -433,7 +449,8 @@ func (c *chaos) operate(v regions.Cluster) {
 	}
 	for _, verb := range verbs {
 		var answer map[string]any
-		if _, err := c.client(c.Region(v.Primary).Nodes[0], nil).AdminPost(c.deadline(), verb, map[string]any{"reason": "chaos"}, &answer); err != nil {
+		if _, err := c.client(c.Region(v.Primary).Nodes[0], nil).AdminPost(c.deadline(), verb,
+			map[string]any{"reason": "chaos"}, &answer); err != nil {
 			c.say("%s: %v", verb, err)
 		}
 	}
@@ -452,7 +469,8 @@ func well(v regions.Cluster, all bool) bool {
 			standbys++
 		}
 	}
-	return v.Operation == nil && v.Durability.Mode == regions.Quorum && len(v.Blocked) == 0 && (!all || len(v.Sync) == standbys)
+	return v.Operation == nil && v.Durability.Mode == regions.Quorum && len(v.Blocked) == 0 &&
+		(!all || len(v.Sync) == standbys)
 }
 
 func (c *chaos) within(limit time.Duration, what string, ok func(regions.Cluster) bool) {

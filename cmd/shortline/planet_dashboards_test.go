@@ -44,7 +44,8 @@ func (w *world) testDashboards(told) {
 		var board any
 		w.check(json.Unmarshal(text, &board))
 		for _, expr := range expressions(board) {
-			rare := slices.ContainsFunc([]string{"shortline_forecast_error_people", "shortline_forecast_band_coverage_ratio"}, func(m string) bool { return strings.Contains(expr, m) })
+			rare := slices.ContainsFunc([]string{"shortline_forecast_error_people",
+				"shortline_forecast_band_coverage_ratio"}, func(m string) bool { return strings.Contains(expr, m) })
 			if expr != "prometheus" && !rare { // the source of data, which is a variable
 				query := strings.TrimSuffix(expr, " == 1") // that what it marks is the case is another matter
 				if m := labelValues.FindStringSubmatch(expr); m != nil {
@@ -73,7 +74,8 @@ func (w *world) testDashboards(told) {
 		w.Error("a metric that is not there gives series: the test cannot fail")
 	}
 	w.follow(w.Nodes()[0], w.stores[0])
-	for end := time.Now().Add(time.Minute); len(open) > 0 && time.Now().Before(end); time.Sleep(200 * time.Millisecond) {
+	for end := time.Now().Add(time.Minute); len(open) > 0 &&
+		time.Now().Before(end); time.Sleep(200 * time.Millisecond) {
 		w.somethingHappens()
 		for expr, query := range open {
 			if answered(query) {
@@ -112,7 +114,9 @@ func (w *world) prometheus(program string) string {
 	}
 	w.check(os.Mkdir(filepath.Join(dir, "targets"), 0o700))
 	target := func(kind, region, admin string) {
-		text, err := json.Marshal([]any{map[string]any{"targets": []string{strings.TrimPrefix(admin, "http://")}, "labels": map[string]string{"region": region}}})
+		text, err := json.Marshal([]any{map[string]any{
+			"targets": []string{strings.TrimPrefix(admin, "http://")}, "labels": map[string]string{"region": region},
+		}})
 		w.check(err)
 		w.check(os.WriteFile(filepath.Join(dir, "targets", kind+"-"+region+".json"), text, 0o600))
 	}
@@ -122,7 +126,8 @@ func (w *world) prometheus(program string) string {
 	}
 	target("witness", "witness", w.Witness().Admin())
 	log := new(safeBuffer)
-	cmd := exec.Command(program, "--config.file", filepath.Join(dir, "prometheus.yml"), "--storage.tsdb.path", filepath.Join(dir, "data"), "--web.listen-address", "127.0.0.1:0")
+	cmd := exec.Command(program, "--config.file", filepath.Join(dir, "prometheus.yml"),
+		"--storage.tsdb.path", filepath.Join(dir, "data"), "--web.listen-address", "127.0.0.1:0")
 	cmd.Stdout, cmd.Stderr = log, log
 	w.check(cmd.Start())
 	w.Cleanup(func() {
@@ -135,6 +140,9 @@ func (w *world) prometheus(program string) string {
 	var m []string
 	w.eventually("prometheus listens", func() bool { m = listensAt.FindStringSubmatch(log.String()); return m != nil })
 	base := "http://" + m[1]
-	w.eventually("prometheus is ready", func() bool { status, _ := w.fetch(base + "/-/ready"); return status == http.StatusOK })
+	w.eventually("prometheus is ready", func() bool {
+		status, _ := w.fetch(base + "/-/ready")
+		return status == http.StatusOK
+	})
 	return base
 }

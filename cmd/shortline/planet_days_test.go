@@ -38,7 +38,9 @@ func TestPlanetIsNotHeldUpByOneStandby(t *testing.T) {
 	w.dies("us-east")
 	w.eventually("another region is primary", func() bool { return w.Primary() != "us-east" })
 	w.check(w.Region("us-east").Postgres.Start(w.deadline()))
-	w.eventually("us-east confirms writes", func() bool { return slices.Equal(w.syncSet(), []regions.ID{"us-east"}) && w.durable() })
+	w.eventually("us-east confirms writes", func() bool {
+		return slices.Equal(w.syncSet(), []regions.ID{"us-east"}) && w.durable()
+	})
 	w.setQueue(w.Region(w.Primary()).Nodes[0], new(client.Session), w.stores[0], 2)
 
 	sick := regions.ID("eu-west")
@@ -46,7 +48,9 @@ func TestPlanetIsNotHeldUpByOneStandby(t *testing.T) {
 		sick = "ap-southeast"
 	}
 	w.sql(sick, "SELECT pg_wal_replay_resume()")
-	w.eventually(string(sick)+" alone confirms writes", func() bool { return slices.Equal(w.syncSet(), []regions.ID{sick}) && w.durable() })
+	w.eventually(string(sick)+" alone confirms writes", func() bool {
+		return slices.Equal(w.syncSet(), []regions.ID{sick}) && w.durable()
+	})
 	w.setQueue(w.Region(w.Primary()).Nodes[0], new(client.Session), w.stores[0], 3)
 }
 
@@ -78,10 +82,14 @@ func TestPlanetFailsOverToWhoIsNamed(t *testing.T) {
 		return named != ""
 	})
 	w.eventually("the failover begins", func() bool {
-		_, err := w.client(w.Region(named).Nodes[0], nil).AdminPost(w.deadline(), "failover", map[string]any{"to": named, "reason": "the other has no power for long"}, nil)
+		_, err := w.client(w.Region(named).Nodes[0], nil).AdminPost(w.deadline(),
+			"failover", map[string]any{"to": named, "reason": "the other has no power for long"}, nil)
 		return err == nil
 	})
-	w.eventually(string(named)+" takes writes", func() bool { c, err := w.cluster(); return err == nil && c.Primary == named && c.Operation == nil })
+	w.eventually(string(named)+" takes writes", func() bool {
+		c, err := w.cluster()
+		return err == nil && c.Primary == named && c.Operation == nil
+	})
 	w.setQueue(w.Region(named).Nodes[0], new(client.Session), w.stores[0], 2)
 }
 
@@ -98,15 +106,19 @@ func TestPlanetCopiesAStandbyWithoutLog(t *testing.T) {
 	w.sql("us-east", "ALTER SYSTEM SET wal_keep_size = 0")
 	w.sql("us-east", "SELECT pg_reload_conf()")
 	w.eventually("the log is gone", func() bool {
-		w.sql("us-east", "SELECT count(pg_logical_emit_message(false, 'x', repeat('x', 1000000))) FROM generate_series(1, 10)")
+		w.sql("us-east",
+			"SELECT count(pg_logical_emit_message(false, 'x', repeat('x', 1000000))) FROM generate_series(1, 10)")
 		w.sql("us-east", "SELECT pg_switch_wal()")
 		w.sql("us-east", "CHECKPOINT")
-		return w.sql("us-east", "SELECT count(*) FROM pg_replication_slots WHERE slot_name = 'eu_west' AND wal_status = 'lost'")[0][0] == "1"
+		return w.sql("us-east",
+			"SELECT count(*) FROM pg_replication_slots WHERE slot_name = 'eu_west' AND wal_status = 'lost'")[0][0] ==
+			"1"
 	})
 	w.check(away.Start(w.deadline()))
 	two := 2
 	w.eventually("eu-west confirms writes again", func() bool { // a write shows it: one that asks for its log in vain seems to stream for a moment too
-		_, err := w.client(w.Region("eu-west").Nodes[0], new(client.Session)).SetQueue(w.deadline(), shortline.QueueUpdate{ID: w.stores[0], Length: &two}, client.WriteOptions{})
+		_, err := w.client(w.Region("eu-west").Nodes[0], new(client.Session)).SetQueue(w.deadline(),
+			shortline.QueueUpdate{ID: w.stores[0], Length: &two}, client.WriteOptions{})
 		return err == nil && slices.Equal(w.syncSet(), []regions.ID{"eu-west"}) && w.durable() && w.follows("eu-west")
 	})
 }
@@ -157,7 +169,9 @@ func TestPlanetPrimaryIsPutBack(t *testing.T) {
 	c.starts.Wait()
 	c.within(time.Minute, "the failover is wanted", func(v regions.Cluster) bool { return len(v.Blocked) > 0 })
 	w.verb("resume")
-	c.within(time.Minute, "another region takes writes", func(v regions.Cluster) bool { return v.Primary != "eu-west" && v.Operation == nil })
+	c.within(time.Minute, "another region takes writes", func(v regions.Cluster) bool {
+		return v.Primary != "eu-west" && v.Operation == nil
+	})
 	c.rest()
 	l.settle("the primary is put back")
 	for _, f := range c.everyCopyIs() {
@@ -182,7 +196,9 @@ func lateMishaps() []mishap {
 		{name: "a standby does not replay", begin: func(c *chaos, s scene) (string, func() error, error) {
 			r := s.standbys[0]
 			_, err := c.query(r, "SELECT pg_wal_replay_pause()")
-			return string(r.ID), func() error { return c.insist(r, "SELECT pg_wal_replay_resume() WHERE pg_is_in_recovery()") }, err
+			return string(r.ID), func() error {
+				return c.insist(r, "SELECT pg_wal_replay_resume() WHERE pg_is_in_recovery()")
+			}, err
 		}},
 		{name: "a standby's receiver is frozen", begin: func(c *chaos, s scene) (string, func() error, error) {
 			r := s.standbys[0]
@@ -201,7 +217,8 @@ func lateMishaps() []mishap {
 			return string(s.standbys[0].ID), mend, err
 		}},
 		{name: "a slot is lost, and its log", begin: func(c *chaos, s scene) (string, func() error, error) {
-			return fmt.Sprintf("that of %s at %s", s.standbys[0].ID, s.primary.ID), mend, c.loseSlot(s.primary, s.standbys[0])
+			return fmt.Sprintf("that of %s at %s", s.standbys[0].ID, s.primary.ID), mend,
+				c.loseSlot(s.primary, s.standbys[0])
 		}},
 	}
 }
@@ -238,7 +255,8 @@ func (c *chaos) more(r *planet.Region, writes int) func() bool {
 func (c *chaos) loseSlot(primary, standby *planet.Region) error {
 	slot := "slot_name = '" + strings.ReplaceAll(string(standby.ID), "-", "_") + "'"
 	for end := time.Now().Add(10 * time.Second); ; {
-		_, failed := c.query(primary, "SELECT pg_terminate_backend(active_pid) FROM pg_replication_slots WHERE active AND "+slot,
+		_, failed := c.query(primary,
+			"SELECT pg_terminate_backend(active_pid) FROM pg_replication_slots WHERE active AND "+slot,
 			"SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE NOT active AND "+slot)
 		rows, err := c.query(primary, "SELECT slot_name FROM pg_replication_slots WHERE "+slot)
 		if err == nil && len(rows) == 0 {
@@ -248,7 +266,8 @@ func (c *chaos) loseSlot(primary, standby *planet.Region) error {
 			return errors.Join(errors.New("the slot is still there"), failed, err)
 		}
 	}
-	_, err := c.query(primary, "SELECT count(pg_logical_emit_message(false, 'x', repeat('x', 1000000))) FROM generate_series(1, 12)",
+	_, err := c.query(primary,
+		"SELECT count(pg_logical_emit_message(false, 'x', repeat('x', 1000000))) FROM generate_series(1, 12)",
 		"SELECT pg_switch_wal()", "CHECKPOINT")
 	return err
 }
@@ -283,7 +302,8 @@ func (c *chaos) insist(r *planet.Region, sql string) error {
 func (c *chaos) keepLittleLog() {
 	c.Helper()
 	for _, r := range c.Regions() {
-		_, err := c.query(r, "ALTER SYSTEM SET wal_keep_size = 0", "ALTER SYSTEM SET max_wal_size = '64MB'", "SELECT pg_reload_conf()")
+		_, err := c.query(r, "ALTER SYSTEM SET wal_keep_size = 0", "ALTER SYSTEM SET max_wal_size = '64MB'",
+			"SELECT pg_reload_conf()")
 		c.check(err)
 	}
 }
@@ -307,7 +327,8 @@ func (c *chaos) replay() {
 func (c *chaos) everyCopyIs() (faults []string) {
 	c.Helper()
 	c.replay()
-	const all = `SELECT 'store', id, rev, body::text FROM shortline.stores UNION ALL SELECT 'queue', store, rev, length::text FROM shortline.queues ORDER BY 1, 2`
+	const all = `SELECT 'store', id, rev, body::text FROM shortline.stores UNION ALL SELECT 'queue', store, rev, ` +
+		`length::text FROM shortline.queues ORDER BY 1, 2`
 	want := c.sql(c.Primary(), all)
 	for _, r := range c.Regions() {
 		if got := c.sql(r.ID, all); !reflect.DeepEqual(got, want) {
@@ -336,7 +357,8 @@ func (c *chaos) grow(bytes int64) {
 	small := fmt.Sprintf("SELECT pg_database_size(current_database()) < %d", bytes)
 	for c.sql(c.Primary(), small)[0][0] == "t" {
 		c.sql(c.Primary(), "CREATE TABLE IF NOT EXISTS public.ballast (body text)")
-		c.sql(c.Primary(), "INSERT INTO public.ballast SELECT repeat(md5(n::text), 30) FROM generate_series(1, 20000) n")
+		c.sql(c.Primary(),
+			"INSERT INTO public.ballast SELECT repeat(md5(n::text), 30) FROM generate_series(1, 20000) n")
 		c.replay()
 	}
 }

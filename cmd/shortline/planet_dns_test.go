@@ -20,13 +20,20 @@ import (
 
 // dnsCities each have a network of their own: 20.N.0.0/24.
 var dnsCities = []geo.Point{
-	{Lat: 40.71, Lng: -74.01}, {Lat: 34.05, Lng: -118.24}, {Lat: 41.88, Lng: -87.63}, {Lat: 43.65, Lng: -79.38}, {Lat: 19.43, Lng: -99.13}, {Lat: -23.55, Lng: -46.63}, {Lat: -34.6, Lng: -58.38},
-	{Lat: -12.05, Lng: -77.04}, {Lat: 4.71, Lng: -74.07}, {Lat: -33.45, Lng: -70.67}, {Lat: 51.51, Lng: -0.13}, {Lat: 48.86, Lng: 2.35}, {Lat: 52.52, Lng: 13.41}, {Lat: 40.42, Lng: -3.7},
-	{Lat: 41.9, Lng: 12.5}, {Lat: 52.23, Lng: 21.01}, {Lat: 59.33, Lng: 18.07}, {Lat: 50.45, Lng: 30.52}, {Lat: 41.01, Lng: 28.98}, {Lat: 55.76, Lng: 37.62}, {Lat: 30.04, Lng: 31.24},
-	{Lat: 6.52, Lng: 3.38}, {Lat: -1.29, Lng: 36.82}, {Lat: -26.2, Lng: 28.05}, {Lat: 33.57, Lng: -7.59}, {Lat: 25.2, Lng: 55.27}, {Lat: 24.71, Lng: 46.68}, {Lat: 35.69, Lng: 51.39},
-	{Lat: 24.86, Lng: 67}, {Lat: 19.08, Lng: 72.88}, {Lat: 28.61, Lng: 77.21}, {Lat: 23.81, Lng: 90.41}, {Lat: 13.76, Lng: 100.5}, {Lat: -6.21, Lng: 106.85}, {Lat: 14.6, Lng: 120.98},
-	{Lat: 21.03, Lng: 105.85}, {Lat: 22.32, Lng: 114.17}, {Lat: 31.23, Lng: 121.47}, {Lat: 39.9, Lng: 116.41}, {Lat: 25.03, Lng: 121.57}, {Lat: 37.57, Lng: 126.98}, {Lat: 35.68, Lng: 139.65},
-	{Lat: -33.87, Lng: 151.21}, {Lat: -31.95, Lng: 115.86}, {Lat: -36.85, Lng: 174.76}, {Lat: 21.31, Lng: -157.86}, {Lat: 61.22, Lng: -149.9}, {Lat: 49.28, Lng: -123.12}, {Lat: 64.15, Lng: -21.94}, {Lat: 29.76, Lng: -95.37},
+	{Lat: 40.71, Lng: -74.01}, {Lat: 34.05, Lng: -118.24}, {Lat: 41.88, Lng: -87.63}, {Lat: 43.65, Lng: -79.38},
+	{Lat: 19.43, Lng: -99.13}, {Lat: -23.55, Lng: -46.63}, {Lat: -34.6, Lng: -58.38},
+	{Lat: -12.05, Lng: -77.04}, {Lat: 4.71, Lng: -74.07}, {Lat: -33.45, Lng: -70.67}, {Lat: 51.51, Lng: -0.13},
+	{Lat: 48.86, Lng: 2.35}, {Lat: 52.52, Lng: 13.41}, {Lat: 40.42, Lng: -3.7},
+	{Lat: 41.9, Lng: 12.5}, {Lat: 52.23, Lng: 21.01}, {Lat: 59.33, Lng: 18.07}, {Lat: 50.45, Lng: 30.52},
+	{Lat: 41.01, Lng: 28.98}, {Lat: 55.76, Lng: 37.62}, {Lat: 30.04, Lng: 31.24},
+	{Lat: 6.52, Lng: 3.38}, {Lat: -1.29, Lng: 36.82}, {Lat: -26.2, Lng: 28.05}, {Lat: 33.57, Lng: -7.59},
+	{Lat: 25.2, Lng: 55.27}, {Lat: 24.71, Lng: 46.68}, {Lat: 35.69, Lng: 51.39},
+	{Lat: 24.86, Lng: 67}, {Lat: 19.08, Lng: 72.88}, {Lat: 28.61, Lng: 77.21}, {Lat: 23.81, Lng: 90.41},
+	{Lat: 13.76, Lng: 100.5}, {Lat: -6.21, Lng: 106.85}, {Lat: 14.6, Lng: 120.98},
+	{Lat: 21.03, Lng: 105.85}, {Lat: 22.32, Lng: 114.17}, {Lat: 31.23, Lng: 121.47}, {Lat: 39.9, Lng: 116.41},
+	{Lat: 25.03, Lng: 121.57}, {Lat: 37.57, Lng: 126.98}, {Lat: 35.68, Lng: 139.65},
+	{Lat: -33.87, Lng: 151.21}, {Lat: -31.95, Lng: 115.86}, {Lat: -36.85, Lng: 174.76}, {Lat: 21.31, Lng: -157.86},
+	{Lat: 61.22, Lng: -149.9}, {Lat: 49.28, Lng: -123.12}, {Lat: 64.15, Lng: -21.94}, {Lat: 29.76, Lng: -95.37},
 }
 
 const dnsZone = "shortline.test"
@@ -37,13 +44,16 @@ func TestPlanetDNS(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts three regions")
 	}
-	public := map[regions.ID]string{"us-east": "198.51.100.1", "eu-west": "198.51.100.2", "ap-southeast": "198.51.100.3"}
+	public := map[regions.ID]string{
+		"us-east": "198.51.100.1", "eu-west": "198.51.100.2", "ap-southeast": "198.51.100.3",
+	}
 	args := map[regions.ID][]string{}
 	for id, addr := range public {
 		args[id] = []string{"--public-addr", addr}
 	}
 	w := startWorld(t, 1, planet.Options{Nodes: 2, RegionArgs: args,
-		NodeArgs: []string{"--dns-listen", "127.0.0.1:0", "--dns-zone", dnsZone, "--dns-rate", "-1", "--geoip", citiesGeoIP(t)}})
+		NodeArgs: []string{"--dns-listen", "127.0.0.1:0", "--dns-zone", dnsZone, "--dns-rate", "-1", "--geoip",
+			citiesGeoIP(t)}})
 	us, eu, ap := w.Region("us-east"), w.Region("eu-west"), w.Region("ap-southeast")
 	servers := map[*planet.Node]string{}
 	for _, n := range w.Nodes() {
@@ -84,7 +94,8 @@ func TestPlanetDNS(t *testing.T) {
 		}
 	}
 	operate := func(verb string) {
-		_, err := w.client(us.Nodes[0], new(client.Session)).AdminPost(w.deadline(), "regions/eu-west/"+verb, map[string]any{"reason": "a test"}, nil)
+		_, err := w.client(us.Nodes[0], new(client.Session)).AdminPost(w.deadline(), "regions/eu-west/"+verb,
+			map[string]any{"reason": "a test"}, nil)
 		w.check(err)
 	}
 	w.eventually("each city is led to the nearest region", func() bool { return answers(us, eu, ap) })
@@ -121,7 +132,8 @@ func (w *world) nameServer(n *planet.Node) (addr string) {
 // citiesGeoIP makes a database of dnsCities.
 func citiesGeoIP(t *testing.T) string {
 	t.Helper()
-	db, err := mmdbwriter.New(mmdbwriter.Options{DatabaseType: "Test-City", Description: map[string]string{"en": "test"}, RecordSize: 24, IncludeReservedNetworks: true})
+	db, err := mmdbwriter.New(mmdbwriter.Options{DatabaseType: "Test-City",
+		Description: map[string]string{"en": "test"}, RecordSize: 24, IncludeReservedNetworks: true})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -130,7 +142,10 @@ func citiesGeoIP(t *testing.T) string {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := db.Insert(network, mmdbtype.Map{"location": mmdbtype.Map{"latitude": mmdbtype.Float64(c.Lat), "longitude": mmdbtype.Float64(c.Lng)}}); err != nil {
+		if err := db.Insert(network,
+			mmdbtype.Map{"location": mmdbtype.Map{
+				"latitude": mmdbtype.Float64(c.Lat), "longitude": mmdbtype.Float64(c.Lng),
+			}}); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -67,7 +67,8 @@ func (w *world) load(nodes []*planet.Node, lenient bool) *steadyLoad {
 
 func (w *world) loadOver(nodes *balancer, lenient bool) *steadyLoad {
 	ctx, cancel := context.WithCancel(w.Context())
-	l := &steadyLoad{w: w, nodes: nodes, lenient: lenient, stop: cancel, began: time.Now(), acked: map[shortline.StoreID]int{}, unsure: map[shortline.StoreID]int{}, last: time.Now()}
+	l := &steadyLoad{w: w, nodes: nodes, lenient: lenient, stop: cancel, began: time.Now(),
+		acked: map[shortline.StoreID]int{}, unsure: map[shortline.StoreID]int{}, last: time.Now()}
 	for i, id := range w.stores {
 		l.wg.Go(func() { l.write(ctx, i, id) })
 	}
@@ -123,7 +124,8 @@ func (l *steadyLoad) send(n *planet.Node, k *keyedWrite) (known bool) {
 	one, session := 1, new(client.Session)
 	call, cancel := context.WithTimeout(context.WithoutCancel(l.w.Context()), l.patience())
 	defer cancel()
-	a, err := l.w.client(n, session).SetQueue(call, shortline.QueueUpdate{ID: k.id, Delta: &one}, client.WriteOptions{IdempotencyKey: k.key})
+	a, err := l.w.client(n, session).SetQueue(call, shortline.QueueUpdate{ID: k.id, Delta: &one},
+		client.WriteOptions{IdempotencyKey: k.key})
 	now := time.Now()
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -133,11 +135,13 @@ func (l *steadyLoad) send(n *planet.Node, k *keyedWrite) (known bool) {
 		l.gap, l.last = max(l.gap, now.Sub(l.last)), now
 		token, err := replication.ParseToken(session.Token())
 		if err != nil {
-			l.failed = append(l.failed, fmt.Errorf("a write of %s was answered with the token %q: %w", k.id, session.Token(), err))
+			l.failed = append(l.failed,
+				fmt.Errorf("a write of %s was answered with the token %q: %w", k.id, session.Token(), err))
 		}
 		l.acks = append(l.acks, epochAck{token.Epoch, k.begun, now})
 		if want := l.acked[k.id]; l.lenient && a.Length != want { // nobody else writes it
-			l.failed = append(l.failed, fmt.Errorf("%s has %d after %d acknowledged writes, says %s (%s)", k.id, a.Length, want, n.Name(), k.key))
+			l.failed = append(l.failed, fmt.Errorf("%s has %d after %d acknowledged writes, says %s (%s)",
+				k.id, a.Length, want, n.Name(), k.key))
 			l.acked[k.id] = a.Length // what follows is held against this
 		}
 	case l.lenient && !bearable(err):
@@ -168,7 +172,8 @@ func (l *steadyLoad) refuse(by *planet.Node, err error) {
 // bearable tells whether an error is what faults may do to clients: a refusal that says so, or no answer.
 func bearable(err error) bool {
 	var problem *client.Problem
-	return !errors.As(err, &problem) || problem.Status == http.StatusServiceUnavailable || problem.Status == http.StatusGatewayTimeout
+	return !errors.As(err, &problem) || problem.Status == http.StatusServiceUnavailable ||
+		problem.Status == http.StatusGatewayTimeout
 }
 
 // starts tells of a refusal whether it is that of a node that has just been started.
@@ -202,12 +207,14 @@ func (l *steadyLoad) read(ctx context.Context, i int) {
 			l.lost++
 			session.Forget()
 			clear(longest)
-		case err != nil && l.lenient && bearable(err) && (session != nil || !errors.As(err, &problem) || starts(problem)): // without a token nothing is refused
+		case err != nil && l.lenient && bearable(err) &&
+			(session != nil || !errors.As(err, &problem) || starts(problem)): // without a token nothing is refused
 			l.refuse(node, err)
 		case err != nil:
 			l.failed = append(l.failed, fmt.Errorf("read %s at %s: %w", id, node.Name(), err))
 		case session != nil && q.Length < longest[id]:
-			l.failed = append(l.failed, fmt.Errorf("the session went backwards: %s was %d and is %d at %s", id, longest[id], q.Length, node.Name()))
+			l.failed = append(l.failed, fmt.Errorf("the session went backwards: %s was %d and is %d at %s",
+				id, longest[id], q.Length, node.Name()))
 		default:
 			longest[id] = q.Length
 		}
@@ -244,7 +251,9 @@ func (l *steadyLoad) twoWriters() (faults []string) {
 	for _, a := range l.acks {
 		for epoch, at := range first {
 			if epoch > a.epoch && a.begun.After(at) {
-				faults = append(faults, fmt.Sprintf("a write of epoch %d was begun %v after one of epoch %d was acknowledged", a.epoch, a.begun.Sub(at), epoch))
+				faults = append(faults,
+					fmt.Sprintf("a write of epoch %d was begun %v after one of epoch %d was acknowledged",
+						a.epoch, a.begun.Sub(at), epoch))
 			}
 		}
 	}
@@ -277,10 +286,12 @@ func (l *steadyLoad) settle(what string) {
 	for _, id := range l.w.stores {
 		total += l.acked[id]
 		if got := tr.length[id]; got < l.acked[id] || got > l.acked[id]+l.unsure[id] {
-			l.w.Errorf("%s: %s has %d, and %d were acknowledged (%d without an outcome)", what, id, got, l.acked[id], l.unsure[id])
+			l.w.Errorf("%s: %s has %d, and %d were acknowledged (%d without an outcome)",
+				what, id, got, l.acked[id], l.unsure[id])
 		}
 	}
-	l.w.Logf("%s: %d writes and %d reads, %d failed, %d refused (the first %v), %d sessions lost; the longest time without an acknowledgement was %v", what, total, l.reads,
+	l.w.Logf("%s: %d writes and %d reads, %d failed, %d refused (the first %v), %d sessions lost; "+
+		"the longest time without an acknowledgement was %v", what, total, l.reads,
 		len(l.failed), l.refused, l.refusal, l.lost, l.gap.Round(time.Millisecond))
 }
 
@@ -288,7 +299,8 @@ func (l *steadyLoad) settle(what string) {
 func (w *world) zero(n *planet.Node) {
 	zero := 0
 	for _, id := range w.stores {
-		_, err := w.client(n, nil).SetQueue(w.deadline(), shortline.QueueUpdate{ID: id, Length: &zero}, client.WriteOptions{})
+		_, err := w.client(n, nil).SetQueue(w.deadline(), shortline.QueueUpdate{ID: id, Length: &zero},
+			client.WriteOptions{})
 		w.check(err)
 	}
 }
@@ -306,7 +318,8 @@ func TestPlanetMovesThePrimary(t *testing.T) {
 	w.eventually("writes are acknowledged", func() bool { return l.count() > 50 })
 	w.eventually("the regions move the primary to eu-west", func() bool {
 		var answer map[string]any
-		_, err := w.client(home, nil).AdminPost(w.deadline(), "switchover", map[string]any{"to": "eu-west", "reason": "a test"}, &answer)
+		_, err := w.client(home, nil).AdminPost(w.deadline(),
+			"switchover", map[string]any{"to": "eu-west", "reason": "a test"}, &answer)
 		return err == nil || w.Primary() == "eu-west" // its standbys may need a moment after the start
 	})
 	w.eventually("eu-west takes writes", func() bool { return w.Primary() == "eu-west" })
@@ -361,7 +374,9 @@ func (w *world) durable() bool {
 // held tells whether a region is there again after a failover from it.
 func (w *world) held(id regions.ID) bool {
 	c, err := w.cluster()
-	return err == nil && slices.ContainsFunc(c.Regions, func(r regions.ClusterRegion) bool { return r.Name == id && r.Held })
+	return err == nil && slices.ContainsFunc(c.Regions, func(r regions.ClusterRegion) bool {
+		return r.Name == id && r.Held
+	})
 }
 
 // follows tells whether a region's database streams from the primary's.

@@ -91,12 +91,16 @@ func (w *world) testLive() {
 	var watchers, places []*liveWatcher
 	for _, n := range w.Nodes() {
 		watchers = append(watchers, w.watch(n, client.LiveConfig{Stores: []shortline.StoreID{id}, Stay: true}))
-		places = append(places, w.watch(n, client.LiveConfig{Area: &client.LiveArea{Lat: 10, Lng: 10, Radius: "1km", Limit: 2}, Stay: true}))
+		places = append(places,
+			w.watch(n,
+				client.LiveConfig{Area: &client.LiveArea{Lat: 10, Lng: 10, Radius: "1km", Limit: 2}, Stay: true}))
 	}
 	told := func(length int) {
 		w.Helper()
 		for _, o := range watchers {
-			w.eventually(fmt.Sprintf("%s has told of %d", o.name, length), func() bool { return o.look(func() bool { return o.length[id] == length }) })
+			w.eventually(fmt.Sprintf("%s has told of %d", o.name, length), func() bool {
+				return o.look(func() bool { return o.length[id] == length })
+			})
 		}
 	}
 	told(10)
@@ -134,7 +138,8 @@ func (w *world) testLive() {
 		}
 	}
 	far := w.client(w.Region("ap-southeast").Nodes[0], new(client.Session))
-	for _, st := range []shortline.Store{{ID: "place-1", Name: "One", Lat: 10.001, Lng: 10}, {ID: "place-2", Name: "Two", Lat: 10.002, Lng: 10}, {ID: "place-3", Name: "Three", Lat: 10.003, Lng: 10}} {
+	for _, st := range []shortline.Store{{ID: "place-1", Name: "One", Lat: 10.001, Lng: 10},
+		{ID: "place-2", Name: "Two", Lat: 10.002, Lng: 10}, {ID: "place-3", Name: "Three", Lat: 10.003, Lng: 10}} {
 		_, err := far.PutStore(w.deadline(), st)
 		w.check(err)
 	}

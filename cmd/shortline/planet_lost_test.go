@@ -40,7 +40,8 @@ func TestPlanetImportsLostWrites(t *testing.T) {
 	}
 	w.eventually("it is reported again", func() bool {
 		two := 2
-		_, err := w.client(next.Nodes[0], nil).SetQueue(w.deadline(), shortline.QueueUpdate{ID: w.stores[1], Length: &two}, client.WriteOptions{})
+		_, err := w.client(next.Nodes[0], nil).SetQueue(w.deadline(),
+			shortline.QueueUpdate{ID: w.stores[1], Length: &two}, client.WriteOptions{})
 		return err == nil
 	})
 	w.check(w.Mend())
@@ -65,8 +66,11 @@ func TestPlanetImportsLostWrites(t *testing.T) {
 	if got := importLost("--dry-run"); !strings.Contains(got, "3 changes of us-east in epoch 1 past ") {
 		t.Error("a dry run tells of other changes")
 	}
-	live := []string{"--forward-to", next.Nodes[0].Internal()["cluster-listen"], "--deployment", "planet", "--cluster-tls-ca", id.CA, "--cluster-tls-cert", id.Cert, "--cluster-tls-key", id.Key}
-	if got, want := importLost(live...), "restored 2, unchanged 0, settled by their clients since 0, older than what is there 1, "; !strings.HasPrefix(got, want) {
+	live := []string{"--forward-to", next.Nodes[0].Internal()["cluster-listen"], "--deployment", "planet",
+		"--cluster-tls-ca", id.CA, "--cluster-tls-cert", id.Cert, "--cluster-tls-key", id.Key}
+	if got, want := importLost(live...),
+		"restored 2, unchanged 0, settled by their clients since 0, older than what is there 1, "; !strings.HasPrefix(
+		got, want) {
 		t.Errorf("want %s", want)
 	}
 	if got := importLost(live...); !strings.HasPrefix(got, "restored 0, ") {

@@ -146,7 +146,8 @@ func TestMajorOfSeveralRegions(t *testing.T) {
 	w.runsMajor(18)
 	w.caughtUp(old)
 	before := w.truth().length[w.stores[0]]
-	if got := w.length(eu.Nodes[0], w.keyed(eu.Nodes[0], w.stores[0], "in-the-first-epoch"), w.stores[0]); got != before {
+	if got := w.length(eu.Nodes[0], w.keyed(eu.Nodes[0], w.stores[0], "in-the-first-epoch"),
+		w.stores[0]); got != before {
 		t.Errorf("a write from before was repeated, and the line went from %d to %d", before, got)
 	}
 
@@ -173,6 +174,8 @@ func TestMajorOfSeveralRegions(t *testing.T) {
 	w.runsMajor(15)
 	w.caughtUp(w.keyed(eu.Nodes[0], w.stores[0], "back"))
 	for _, n := range w.Nodes() {
-		w.eventually(n.Name()+" shows the store as it was before the upgrade", func() bool { return w.name(n) == "first" })
+		w.eventually(n.Name()+" shows the store as it was before the upgrade", func() bool {
+			return w.name(n) == "first"
+		})
 	}
 }

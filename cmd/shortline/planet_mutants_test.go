@@ -93,8 +93,10 @@ func TestPlanetMutants(t *testing.T) {
 	}{
 		{"none: answers are lost, and clients go away", &bentWay{lose: true, leave: true}, ""},
 		{"the token is ignored", &bentWay{lose: true, strip: "Shortline-Token"}, "the session went backwards"},
-		{"idempotency is off, answers are lost", &bentWay{lose: true, strip: "Idempotency-Key"}, "acknowledged writes, says"},
-		{"idempotency is off, clients go away", &bentWay{leave: true, strip: "Idempotency-Key"}, "acknowledged writes, says"},
+		{"idempotency is off, answers are lost", &bentWay{lose: true, strip: "Idempotency-Key"},
+			"acknowledged writes, says"},
+		{"idempotency is off, clients go away", &bentWay{leave: true, strip: "Idempotency-Key"},
+			"acknowledged writes, says"},
 	} {
 		t.Run(m.name, func(t *testing.T) {
 			w := w.part(t)

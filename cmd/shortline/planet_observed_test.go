@@ -25,8 +25,11 @@ import (
 // SHORTLINE_TEST_UPDATE=1 it writes the table of docs/metrics.md anew.
 func TestPlanetObserved(t *testing.T) {
 	collector := newOTLPReceiver(t)
-	w := startWorld(t, 4, planet.Options{Env: []string{otlpEndpointEnv + "=" + collector.URL, "OTEL_BSP_SCHEDULE_DELAY=100"}, Regions: []regions.ID{"us-east", "ap-southeast"}, Nodes: 1,
-		NodeArgs: []string{"--dns-listen", "127.0.0.1:0", "--dns-zone", "shortline.test", "--geoip", emptyGeoIP(t), "--log-format", "json", "--otlp-sample", "1"}})
+	w := startWorld(t, 4,
+		planet.Options{Env: []string{otlpEndpointEnv + "=" + collector.URL, "OTEL_BSP_SCHEDULE_DELAY=100"},
+			Regions: []regions.ID{"us-east", "ap-southeast"}, Nodes: 1,
+			NodeArgs: []string{"--dns-listen", "127.0.0.1:0", "--dns-zone", "shortline.test", "--geoip", emptyGeoIP(t),
+				"--log-format", "json", "--otlp-sample", "1"}})
 	w.eventually("spans are sent", func() bool {
 		for _, m := range w.scrape(w.Nodes()[0].Admin())["shortline_trace_spans_total"].GetMetric() {
 			if m.GetCounter().GetValue() > 0 {
@@ -55,7 +58,9 @@ func TestPlanetObserved(t *testing.T) {
 // emptyGeoIP makes a database of no place.
 func emptyGeoIP(t *testing.T) string {
 	t.Helper()
-	db, err := mmdbwriter.New(mmdbwriter.Options{DatabaseType: "Test-City", Description: map[string]string{"en": "empty"}, RecordSize: 24})
+	db, err := mmdbwriter.New(mmdbwriter.Options{
+		DatabaseType: "Test-City", Description: map[string]string{"en": "empty"}, RecordSize: 24,
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -92,8 +97,11 @@ type told map[string]*toldMetric
 
 // rareMetrics are told only where there is something to tell, which a test cannot bring about in a minute.
 var rareMetrics = told{
-	"shortline_forecast_error_people":        {"gauge", []string{"forecast", "horizon_hours"}, "Mean absolute error of hourly forecasts, by horizon and by who forecasts: the model, the same hour last week, or as it is.", []string{"node"}, nil},
-	"shortline_forecast_band_coverage_ratio": {"gauge", []string{"horizon_hours"}, "Share of hours within the forecast's 80 % band, by horizon.", []string{"node"}, nil},
+	"shortline_forecast_error_people": {"gauge", []string{"forecast", "horizon_hours"},
+		"Mean absolute error of hourly forecasts, by horizon and by who forecasts: the model, " +
+			"the same hour last week, or as it is.", []string{"node"}, nil},
+	"shortline_forecast_band_coverage_ratio": {"gauge", []string{"horizon_hours"},
+		"Share of hours within the forecast's 80 % band, by horizon.", []string{"node"}, nil},
 }
 
 // told asks every process of the planet for its metrics.
@@ -111,7 +119,9 @@ func (w *world) told() told {
 			}
 			m := all[name]
 			if m == nil {
-				m = &toldMetric{kind: strings.ToLower(f.GetType().String()), help: f.GetHelp(), values: map[string]bool{}}
+				m = &toldMetric{
+					kind: strings.ToLower(f.GetType().String()), help: f.GetHelp(), values: map[string]bool{},
+				}
 				all[name] = m
 			}
 			if !slices.Contains(m.by, who) {
@@ -159,7 +169,8 @@ func (w *world) scrape(url string) map[string]*dto.MetricFamily {
 	return families
 }
 
-const metricsPage, metricsTable = "../../docs/metrics.md", "| name | type | labels | told by | meaning | alerts |\n|---|---|---|---|---|---|\n"
+const metricsPage, metricsTable = "../../docs/metrics.md", "| name | type | labels | told by | meaning | alerts |\n" +
+	"|---|---|---|---|---|---|\n"
 
 // testMetricsPage compares the page with what is told, both ways: the lines must be the same.
 func (w *world) testMetricsPage(told told) {
@@ -205,7 +216,8 @@ func (t told) table(tb testing.TB) string {
 	on := alertsOn(readRules(tb))
 	for _, name := range slices.Sorted(maps.Keys(t)) {
 		m := t[name]
-		fmt.Fprintf(&b, "| `%s` | %s | %s | %s | %s | %s |\n", name, m.kind, cmp.Or(strings.Join(m.labels, ", "), "–"), strings.Join(m.by, ", "), strings.ReplaceAll(m.help, "|", `\|`), alertLinks(on[name]))
+		fmt.Fprintf(&b, "| `%s` | %s | %s | %s | %s | %s |\n", name, m.kind, cmp.Or(strings.Join(m.labels, ", "), "–"),
+			strings.Join(m.by, ", "), strings.ReplaceAll(m.help, "|", `\|`), alertLinks(on[name]))
 	}
 	return b.String()
 }
@@ -213,7 +225,8 @@ func (t told) table(tb testing.TB) string {
 // alertLinks names alerts by what is their own, with a link to the runbook.
 func alertLinks(names []string) string {
 	for i, name := range names {
-		names[i] = fmt.Sprintf("[%s](operations/alerts.md#%s)", strings.TrimPrefix(name, "Shortline"), strings.ToLower(name))
+		names[i] = fmt.Sprintf("[%s](operations/alerts.md#%s)",
+			strings.TrimPrefix(name, "Shortline"), strings.ToLower(name))
 	}
 	return strings.Join(names, ", ")
 }

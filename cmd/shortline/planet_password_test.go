@@ -27,7 +27,9 @@ func TestPlanetChangesTheReplicationPassword(t *testing.T) {
 	}
 	// sender is the process that sends the log to a region's standby, 0 where none does.
 	sender := func(id regions.ID) string {
-		rows, err := home.Postgres.Rows(w.deadline(), "shortline", fmt.Sprintf("SELECT coalesce(max(pid), 0) FROM pg_stat_replication WHERE application_name = '%s' AND state = 'streaming'", id))
+		rows, err := home.Postgres.Rows(w.deadline(),
+			"shortline", fmt.Sprintf("SELECT coalesce(max(pid), 0) FROM pg_stat_replication WHERE application_name = "+
+				"'%s' AND state = 'streaming'", id))
 		w.check(err)
 		return rows[0][0]
 	}
@@ -45,7 +47,8 @@ func TestPlanetChangesTheReplicationPassword(t *testing.T) {
 
 	cut("eu-west")
 	w.eventually("eu-west's server is refused with the old password", func() bool {
-		return sender("eu-west") == "0" && strings.Contains(w.out.String(), `password authentication failed for user "shortline_replicator"`)
+		return sender("eu-west") == "0" &&
+			strings.Contains(w.out.String(), `password authentication failed for user "shortline_replicator"`)
 	})
 	progress("without eu-west")
 	for _, r := range w.Regions() {
@@ -61,8 +64,11 @@ func TestPlanetChangesTheReplicationPassword(t *testing.T) {
 	// And an agent uses it, to make a standby of the primary that was.
 	w.eventually("the primary moves", func() bool {
 		var answer map[string]any
-		_, err := w.client(home.Nodes[0], nil).AdminPost(w.deadline(), "switchover", map[string]any{"to": "eu-west", "reason": "a test"}, &answer)
+		_, err := w.client(home.Nodes[0], nil).AdminPost(w.deadline(),
+			"switchover", map[string]any{"to": "eu-west", "reason": "a test"}, &answer)
 		return err == nil || w.Primary() == "eu-west"
 	})
-	w.eventually("us-east follows", func() bool { return w.Primary() == "eu-west" && w.follows("us-east") && w.follows("ap-southeast") })
+	w.eventually("us-east follows", func() bool {
+		return w.Primary() == "eu-west" && w.follows("us-east") && w.follows("ap-southeast")
+	})
 }

@@ -60,7 +60,8 @@ func TestPlanetRebuildsARegion(t *testing.T) {
 
 	w.check(ap.Postgres.Stop())
 	w.eventually("ap-southeast is not in the sync set", func() bool { return len(w.syncSet()) == 1 })
-	w.region(1, "shortline region drain eu-west, then rebuild and undrain it (rule degraded)", "rebuild", "eu-west", "--yes")
+	w.region(1, "shortline region drain eu-west, then rebuild and undrain it (rule degraded)",
+		"rebuild", "eu-west", "--yes")
 	w.region(0, "", "drain", "eu-west", "--yes")
 	w.region(0, "rebuild eu-west: done", "rebuild", "eu-west", "--yes")
 	w.region(0, "", "undrain", "eu-west", "--yes")
@@ -74,7 +75,8 @@ func TestPlanetRebuildsARegion(t *testing.T) {
 func (w *world) region(code int, says string, args ...string) {
 	w.Helper()
 	nodes := w.Nodes()
-	args = append([]string{"region"}, append(args, "--admin-server", nodes[len(nodes)-1].Admin(), "--key", w.AdminKey())...)
+	args = append([]string{"region"},
+		append(args, "--admin-server", nodes[len(nodes)-1].Admin(), "--key", w.AdminKey())...)
 	got := shell(w.T, nil, "", args...)
 	w.Logf("shortline %s\n%s%s", strings.Join(args[:3], " "), got.stdout, got.stderr)
 	if got.code != code || !strings.Contains(got.stdout+got.stderr, says) {

@@ -26,12 +26,16 @@ func TestPlanetAddsAndRemovesARegion(t *testing.T) {
 	w.check(sa.Postgres.Start(w.deadline()))
 	w.restart(b, old...)
 	w.check(sa.Nodes[0].Start(w.deadline()))
-	w.eventually("sa-east is there, drained, and follows", func() bool { return w.state("sa-east") == regions.Drained && w.follows("sa-east") })
+	w.eventually("sa-east is there, drained, and follows", func() bool {
+		return w.state("sa-east") == regions.Drained && w.follows("sa-east")
+	})
 	if slices.Contains(w.syncSet(), "sa-east") {
 		t.Error("sa-east confirms writes before an operator has put it into service")
 	}
 	w.verb("regions/sa-east/undrain")
-	w.eventually("sa-east confirms writes", func() bool { return slices.Contains(w.syncSet(), "sa-east") && w.durable() })
+	w.eventually("sa-east confirms writes", func() bool {
+		return slices.Contains(w.syncSet(), "sa-east") && w.durable()
+	})
 	w.list()
 	w.switchTo("sa-east")
 	b.set(w.Nodes())
@@ -40,7 +44,9 @@ func TestPlanetAddsAndRemovesARegion(t *testing.T) {
 
 	gone := w.Region("ap-southeast")
 	w.verb("regions/ap-southeast/drain")
-	w.eventually("ap-southeast is drained", func() bool { return w.state("ap-southeast") == regions.Drained && w.durable() })
+	w.eventually("ap-southeast is drained", func() bool {
+		return w.state("ap-southeast") == regions.Drained && w.durable()
+	})
 	left := slices.DeleteFunc(w.Regions(), func(r *planet.Region) bool { return r == gone })
 	var nodes []*planet.Node
 	for _, r := range left {
@@ -61,7 +67,8 @@ func TestPlanetAddsAndRemovesARegion(t *testing.T) {
 	w.list()
 	for _, r := range w.Regions() {
 		w.eventually(string(r.ID)+" keeps no log for ap-southeast", func() bool {
-			rows, err := r.Postgres.Rows(w.deadline(), "shortline", "SELECT FROM pg_replication_slots WHERE slot_name = 'ap_southeast'")
+			rows, err := r.Postgres.Rows(w.deadline(),
+				"shortline", "SELECT FROM pg_replication_slots WHERE slot_name = 'ap_southeast'")
 			return err == nil && len(rows) == 0
 		})
 	}

@@ -36,7 +36,8 @@ func TestPlanetRestoresABackupOfAnOlderEpoch(t *testing.T) {
 	after := w.keyed(home.Nodes[0], w.stores[1], "after-the-backup")
 	w.eventually("the primary moves", func() bool {
 		var answer map[string]any
-		_, err := w.client(home.Nodes[0], nil).AdminPost(w.deadline(), "switchover", map[string]any{"to": "eu-west", "reason": "a test"}, &answer)
+		_, err := w.client(home.Nodes[0], nil).AdminPost(w.deadline(),
+			"switchover", map[string]any{"to": "eu-west", "reason": "a test"}, &answer)
 		return err == nil || w.Primary() == "eu-west"
 	})
 	w.eventually("eu-west takes writes", func() bool { return w.Primary() == "eu-west" && w.durable() })
@@ -46,7 +47,9 @@ func TestPlanetRestoresABackupOfAnOlderEpoch(t *testing.T) {
 	}
 	w.rename("lost", late)
 	for _, n := range w.Nodes() { // memory and Redis of each region hold it
-		w.eventually(n.Name()+" shows what will be lost", func() bool { return w.length(n, nil, w.stores[2]) == 1 && w.name(n) == "lost" })
+		w.eventually(n.Name()+" shows what will be lost", func() bool {
+			return w.length(n, nil, w.stores[2]) == 1 && w.name(n) == "lost"
+		})
 	}
 
 	w.restoreAt(eu, recoveredCopy)
@@ -54,7 +57,9 @@ func TestPlanetRestoresABackupOfAnOlderEpoch(t *testing.T) {
 		c, err := w.cluster()
 		return err == nil && c.Operation == nil && c.Primary == "eu-west" && c.PrimaryEpoch == 3
 	})
-	w.eventually("the others are built anew and confirm writes", func() bool { return w.follows("us-east") && w.follows("ap-southeast") && w.durable() })
+	w.eventually("the others are built anew and confirm writes", func() bool {
+		return w.follows("us-east") && w.follows("ap-southeast") && w.durable()
+	})
 
 	now := new(client.Session)
 	w.setQueue(eu.Nodes[0], now, w.stores[7], 7)
@@ -123,8 +128,10 @@ func TestPlanetRestoresABackupOfThisEpoch(t *testing.T) {
 	for i, n := range w.Nodes() {
 		s := w.keyed(n, w.stores[2], n.Name())
 		w.caughtUp(s)
-		if a, b, c := w.length(n, saved, w.stores[0]), w.length(n, s, w.stores[1]), w.length(n, s, w.stores[2]); a != 1 || b != 0 || c != i+1 {
-			t.Errorf("%s has %d of the write before the backup, %d of that after it and %d of those since", n.Name(), a, b, c)
+		if a, b, c := w.length(n, saved, w.stores[0]), w.length(n, s, w.stores[1]),
+			w.length(n, s, w.stores[2]); a != 1 || b != 0 || c != i+1 {
+			t.Errorf("%s has %d of the write before the backup, %d of that after it and %d of those since",
+				n.Name(), a, b, c)
 		}
 	}
 }
@@ -133,7 +140,8 @@ func TestPlanetRestoresABackupOfThisEpoch(t *testing.T) {
 func (w *world) keyed(n *planet.Node, id shortline.StoreID, key string) *client.Session {
 	w.Helper()
 	one, s := 1, new(client.Session)
-	_, err := w.client(n, s).SetQueue(w.deadline(), shortline.QueueUpdate{ID: id, Delta: &one}, client.WriteOptions{IdempotencyKey: key})
+	_, err := w.client(n, s).SetQueue(w.deadline(), shortline.QueueUpdate{ID: id, Delta: &one},
+		client.WriteOptions{IdempotencyKey: key})
 	w.check(err)
 	return s
 }
@@ -201,7 +209,8 @@ func (w *world) restoreFrom(r *planet.Region, restore string, putBack func()) {
 	others := slices.DeleteFunc(w.Regions(), func(other *planet.Region) bool { return other == r })
 	at := [][]*planet.Region{w.Regions(), w.Regions(), here, here, others, w.Regions(), w.Regions(), here}
 	if len(blocks) != len(at) {
-		w.Fatalf("the page has %d blocks of commands for several regions, and the test knows where %d are typed", len(blocks), len(at))
+		w.Fatalf("the page has %d blocks of commands for several regions, and the test knows where %d are typed",
+			len(blocks), len(at))
 	}
 	for i, block := range blocks {
 		if putBack != nil && strings.Contains(block.text, "pgbackrest") {
@@ -209,7 +218,10 @@ func (w *world) restoreFrom(r *planet.Region, restore string, putBack func()) {
 			continue
 		}
 		if i == len(blocks)-1 {
-			w.eventually("somebody leads the control plane", func() bool { c, err := w.cluster(); return err == nil && c.Complete })
+			w.eventually("somebody leads the control plane", func() bool {
+				c, err := w.cluster()
+				return err == nil && c.Complete
+			})
 		}
 		var calls sync.WaitGroup
 		failed := make(chan error, 2*len(w.Regions()))
@@ -238,7 +250,8 @@ pgbackrest() { ` + restore + `; }
 ` + strings.NewReplacer("/var/lib/shortline-db", db, "/var/lib/shortline", nodeFolder(w, r)).Replace(commands)
 	cmd := exec.CommandContext(w.deadline(), "sh", "-c", script)
 	cmd.Dir = w.TempDir()
-	cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "PROGRAM=" + testProgram(w.T), "SHORTLINE_TEST_MAIN=1", "ASKED=" + asked, "SHORTLINE_DEPLOYMENT=planet",
+	cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "PROGRAM=" + testProgram(w.T), "SHORTLINE_TEST_MAIN=1",
+		"ASKED=" + asked, "SHORTLINE_DEPLOYMENT=planet",
 		"SHORTLINE_ADMIN_SERVER=" + r.Nodes[0].Admin(), "SHORTLINE_KEY=" + w.AdminKey()}
 	said, err := cmd.CombinedOutput()
 	w.Logf("%s: %s%s", r.ID, commands, said)
@@ -262,7 +275,8 @@ pgbackrest() { ` + restore + `; }
 // restoreControl makes a region, whose node does not run, go on as the only voter.
 func (w *world) restoreControl(r *planet.Region, more ...string) {
 	w.Helper()
-	args := append([]string{"control", "restore", "--data", nodeFolder(w, r), "--sole-voter", string(r.ID), "--confirm", string(r.ID), "--reason", "a test"}, more...)
+	args := append([]string{"control", "restore", "--data", nodeFolder(w, r), "--sole-voter", string(r.ID), "--confirm",
+		string(r.ID), "--reason", "a test"}, more...)
 	got := shell(w.T, nil, "", args...)
 	w.Logf("shortline %s\n%s%s", strings.Join(args, " "), got.stdout, got.stderr)
 	if got.code != 0 {
@@ -298,7 +312,9 @@ func TestPlanetGoesOnWithASoleVoter(t *testing.T) {
 	w.check(eu.Nodes[0].Stop())
 	w.restoreControl(eu, "--primary", "eu-west")
 	w.check(eu.Nodes[0].Start(w.deadline()))
-	w.eventually("eu-west takes writes alone", func() bool { return w.Primary() == "eu-west" && w.mode() == regions.Degraded })
+	w.eventually("eu-west takes writes alone", func() bool {
+		return w.Primary() == "eu-west" && w.mode() == regions.Degraded
+	})
 	restored := time.Now()
 	alone := w.keyed(eu.Nodes[0], w.stores[1], "alone")
 
@@ -307,7 +323,9 @@ func TestPlanetGoesOnWithASoleVoter(t *testing.T) {
 		w.check(w.Region(id).Postgres.Start(w.deadline()))
 		w.check(w.Region(id).Nodes[0].Start(w.deadline()))
 	}
-	w.eventually("the others follow and confirm writes", func() bool { return w.follows("us-east") && w.follows("ap-southeast") && w.durable() })
+	w.eventually("the others follow and confirm writes", func() bool {
+		return w.follows("us-east") && w.follows("ap-southeast") && w.durable()
+	})
 	w.caughtUp(alone)
 	for _, n := range w.Nodes() {
 		if a, b := w.length(n, before, w.stores[0]), w.length(n, alone, w.stores[1]); a != 1 || b != 1 {
@@ -315,7 +333,9 @@ func TestPlanetGoesOnWithASoleVoter(t *testing.T) {
 		}
 	}
 	w.eventually("all have votes, and know it", func() bool {
-		return !slices.ContainsFunc(w.Nodes(), func(n *planet.Node) bool { return w.metric(n, "shortline_control_voters") != 3 })
+		return !slices.ContainsFunc(w.Nodes(), func(n *planet.Node) bool {
+			return w.metric(n, "shortline_control_voters") != 3
+		})
 	})
 	// A restore counts as an operation that was called off, after which nobody takes over by himself for a while.
 	w.eventually("a failover is allowed again", func() bool { return time.Since(restored) > regions.AfterAbort })

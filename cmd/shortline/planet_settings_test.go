@@ -29,7 +29,8 @@ func TestPlanetChangesSettings(t *testing.T) {
 	}
 	settings := func(args ...string) ran {
 		t.Helper()
-		got := shell(t, nil, "", append([]string{"region", "settings", "--admin-server", w.Nodes()[0].Admin()}, args...)...)
+		got := shell(t, nil,
+			"", append([]string{"region", "settings", "--admin-server", w.Nodes()[0].Admin()}, args...)...)
 		t.Logf("shortline region settings %s\n%s%s", strings.Join(args, " "), got.stderr, got.stdout)
 		if got.code != 0 {
 			t.Fatalf("exit status %d", got.code)
@@ -38,7 +39,8 @@ func TestPlanetChangesSettings(t *testing.T) {
 	}
 
 	l := w.steady(w.Nodes())
-	if got := settings("max_connections=230", "work_mem=5MB", "--restart"); !strings.Contains(got.stdout, "200, 230 after a restart") || !strings.Contains(got.stdout, "shortline region switchover") {
+	if got := settings("max_connections=230", "work_mem=5MB", "--restart"); !strings.Contains(got.stdout,
+		"200, 230 after a restart") || !strings.Contains(got.stdout, "shortline region switchover") {
 		t.Error("it does not say that the primary waits for a restart, and how it gets one")
 	}
 	if !allow("230", "eu-west", "ap-southeast") || !allow("200", "us-east") {
@@ -46,7 +48,8 @@ func TestPlanetChangesSettings(t *testing.T) {
 	}
 	w.eventually("both standbys confirm writes", settled)
 	w.eventually("the primary moves", func() bool {
-		_, err := w.client(w.Nodes()[0], nil).AdminPost(w.deadline(), "switchover", map[string]any{"to": "eu-west", "reason": "a test"}, nil)
+		_, err := w.client(w.Nodes()[0], nil).AdminPost(w.deadline(),
+			"switchover", map[string]any{"to": "eu-west", "reason": "a test"}, nil)
 		return err == nil || w.Primary() == "eu-west"
 	})
 	w.eventually("all regions allow 230 connections", func() bool {

@@ -30,7 +30,9 @@ func TestPlanetOfTwoRegionsFailsOver(t *testing.T) {
 
 	w.check(w.Region("us-east").Postgres.Start(w.deadline()))
 	w.check(w.Region("us-east").Nodes[0].Start(w.deadline()))
-	w.eventually("us-east follows and confirms writes", func() bool { return w.held("us-east") && w.follows("us-east") && w.durable() })
+	w.eventually("us-east follows and confirms writes", func() bool {
+		return w.held("us-east") && w.follows("us-east") && w.durable()
+	})
 }
 
 // A standby is lost: the set of those who confirm writes shrinks by itself, and the primary may be lost after that.
@@ -45,7 +47,9 @@ func TestPlanetLosesAStandbyThenThePrimary(t *testing.T) {
 	w.eventually("writes are acknowledged", func() bool { return l.count() > 30 })
 	w.Region("ap-southeast").Postgres.Kill()
 	before := l.count()
-	w.eventually("the sync set shrinks by itself", func() bool { return slices.Equal(w.syncSet(), []regions.ID{"eu-west"}) && w.durable() })
+	w.eventually("the sync set shrinks by itself", func() bool {
+		return slices.Equal(w.syncSet(), []regions.ID{"eu-west"}) && w.durable()
+	})
 	w.eventually("writes go on without the standby", func() bool { return l.count() > before+30 })
 	w.dies("us-east")
 	w.eventually("eu-west takes writes", func() bool { return w.Primary() == "eu-west" })

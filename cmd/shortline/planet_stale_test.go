@@ -102,7 +102,8 @@ func (a *actor) queue(how string, id shortline.StoreID, length int, at time.Time
 	if at.Before(s.at) {
 		a.h.fault("%s %s: the queue of %s is of %v, and it was of %v before", a.name, how, id, at, s.at)
 	} else if _, unknown := a.h.unknown.Load(length); number < s.numbers[writer] && !unknown {
-		a.h.fault("%s %s: the queue of %s is writer %d's number %d, and it was number %d before", a.name, how, id, writer, number, s.numbers[writer])
+		a.h.fault("%s %s: the queue of %s is writer %d's number %d, and it was number %d before",
+			a.name, how, id, writer, number, s.numbers[writer])
 	}
 	s.at, s.numbers[writer] = at, max(number, s.numbers[writer])
 }
@@ -367,7 +368,8 @@ func (w *world) testStaleReads() {
 	session := new(client.Session)
 	w.eventually("a write is taken", func() bool {
 		n := 0
-		_, err := w.client(w.Nodes()[0], session).SetQueue(w.deadline(), shortline.QueueUpdate{ID: w.stores[0], Length: &n}, client.WriteOptions{})
+		_, err := w.client(w.Nodes()[0], session).SetQueue(w.deadline(),
+			shortline.QueueUpdate{ID: w.stores[0], Length: &n}, client.WriteOptions{})
 		return err == nil
 	})
 	w.caughtUp(session)
@@ -401,7 +403,8 @@ func TestStaleReadsMutant(t *testing.T) {
 		{File: "edge/catalog.go", Text: "if q.Rev <= sl.queueRev {", Broken: "if q.Rev <= sl.queueRev && !mutated {"},
 	}}
 	program := mutants.Build(t, []mutants.Mutant{revless})
-	w := startWorld(t, 24, planet.Options{Regions: []regions.ID{"us-east"}, Program: program, Env: []string{revless.Env()}})
+	w := startWorld(t, 24,
+		planet.Options{Regions: []regions.ID{"us-east"}, Program: program, Env: []string{revless.Env()}})
 	if faults := w.commitAgainstXIDs(); len(faults) == 0 {
 		t.Error("without revs the order of commits still decides: the test cannot fail")
 	}

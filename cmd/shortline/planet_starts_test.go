@@ -64,7 +64,8 @@ func (w *world) reads(region *planet.Region) {
 	var all sync.WaitGroup
 	for _, n := range region.Nodes {
 		for _, read := range []string{
-			"/v1/nearby?lat=51.5&lng=-0.12", "/v1/stores", "/v1/stores?bbox=-1,51,1,52", "/v1/stores/late", "/v1/stores/late/queue", "/v1/stores/late/stats",
+			"/v1/nearby?lat=51.5&lng=-0.12", "/v1/stores", "/v1/stores?bbox=-1,51,1,52", "/v1/stores/late",
+			"/v1/stores/late/queue", "/v1/stores/late/stats",
 			"/v1/stores/late/forecast", "/v1/map", "/v1/heatmap", "/v1/analytics/overview", "/v1/accuracy",
 		} {
 			all.Go(func() {

@@ -18,7 +18,8 @@ import (
 
 // controllerSteps are the points of a failover at which its controller is ended or frozen: around what it commits (intent, target, primary, finish)
 // and commands. Where a call ends and the next begins with nothing between them, one stands for both.
-var controllerSteps = []string{"before intent", "after intent", "before detach", "after detach", "after target", "after promote", "after primary", "after follow", "after finish"}
+var controllerSteps = []string{"before intent", "after intent", "before detach", "after detach", "after target",
+	"after promote", "after primary", "after follow", "after finish"}
 
 // stepped makes a controller do to its own process what the file "armed" in the folder says, at the step that it names: "kill before target".
 // The file is then called "reached", and "pid" has the process.
@@ -33,10 +34,12 @@ func stepped(dir string) func(failover.Deps) failover.Deps {
 		if err != nil || wanted != step {
 			return
 		}
-		if os.WriteFile(filepath.Join(dir, "pid"), []byte(strconv.Itoa(os.Getpid())), 0o600) != nil || os.Rename(armed, filepath.Join(dir, "reached")) != nil {
+		if os.WriteFile(filepath.Join(dir, "pid"), []byte(strconv.Itoa(os.Getpid())), 0o600) != nil ||
+			os.Rename(armed, filepath.Join(dir, "reached")) != nil {
 			return
 		}
-		_ = syscall.Kill(os.Getpid(), map[string]syscall.Signal{"kill": syscall.SIGKILL, "freeze": syscall.SIGSTOP}[how])
+		_ = syscall.Kill(os.Getpid(),
+			map[string]syscall.Signal{"kill": syscall.SIGKILL, "freeze": syscall.SIGSTOP}[how])
 	}
 	return func(d failover.Deps) failover.Deps {
 		database := d.Database
@@ -90,7 +93,9 @@ func (d steppedDatabase) Promote(ctx context.Context, o regions.Order, epoch uin
 	return d.Database.Promote(ctx, o, epoch)
 }
 
-func (d steppedDatabase) Follow(ctx context.Context, o regions.Order, primary regions.ID, fork regions.LSN) (regions.DatabaseStatus, error) {
+func (d steppedDatabase) Follow(
+	ctx context.Context, o regions.Order, primary regions.ID, fork regions.LSN,
+) (regions.DatabaseStatus, error) {
 	d.at("before follow")
 	defer d.at("after follow")
 	return d.Database.Follow(ctx, o, primary, fork)
@@ -128,7 +133,10 @@ func (c *chaos) failOverWithout(l *steadyLoad, dir string, dies bool) {
 		nodes[strconv.Itoa(n.PID())] = n
 	}
 	old.Postgres.Kill()
-	c.eventually("the step is reached", func() bool { _, err := os.Stat(filepath.Join(dir, "reached")); return err == nil })
+	c.eventually("the step is reached", func() bool {
+		_, err := os.Stat(filepath.Join(dir, "reached"))
+		return err == nil
+	})
 	c.check(os.Remove(filepath.Join(dir, "reached")))
 	text, err := os.ReadFile(filepath.Join(dir, "pid"))
 	c.check(err)

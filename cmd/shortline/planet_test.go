@@ -72,10 +72,12 @@ func (w *world) testVisible() {
 
 // A key that is made in one region is taken in all, and when it is revoked in another, refused in all.
 func (w *world) testRevoked() {
-	made, err := w.client(w.Region("ap-southeast").Nodes[0], new(client.Session)).CreateKey(w.deadline(), client.KeySpec{Name: "till", Scopes: []shortline.Scope{shortline.ScopeQueueWrite}})
+	made, err := w.client(w.Region("ap-southeast").Nodes[0], new(client.Session)).CreateKey(w.deadline(),
+		client.KeySpec{Name: "till", Scopes: []shortline.Scope{shortline.ScopeQueueWrite}})
 	w.check(err)
 	status := func(n *planet.Node) int {
-		req, err := http.NewRequestWithContext(w.deadline(), http.MethodPost, n.API()+"/v1/stores/"+string(w.stores[0])+"/queue", strings.NewReader(`{"length":1}`))
+		req, err := http.NewRequestWithContext(w.deadline(), http.MethodPost,
+			n.API()+"/v1/stores/"+string(w.stores[0])+"/queue", strings.NewReader(`{"length":1}`))
 		w.check(err)
 		req.Header.Set("Authorization", "Bearer "+made.Secret)
 		req.Header.Set("Content-Type", "application/json")
@@ -94,7 +96,8 @@ func (w *world) testRevoked() {
 	everywhere(http.StatusOK)
 	_, err = w.client(w.Region("eu-west").Nodes[0], new(client.Session)).RevokeKey(w.deadline(), made.ID)
 	w.check(err)
-	w.Logf("all nodes refuse a revoked key %v after the answer", everywhere(http.StatusUnauthorized).Round(time.Millisecond))
+	w.Logf("all nodes refuse a revoked key %v after the answer",
+		everywhere(http.StatusUnauthorized).Round(time.Millisecond))
 	for _, n := range w.Nodes() { // and for good
 		if got := status(n); got != http.StatusUnauthorized {
 			w.Errorf("%s takes it again: %d", n.Name(), got)
@@ -134,21 +137,24 @@ func (w *world) commitAgainstXIDs() (faults []string) {
 		followers = append(followers, w.follow(n, w.stores[6], last))
 	}
 	race := func(early, late func() error) {
-		release, err := primary.Postgres.Hold(ctx, "shortline", fmt.Sprintf("SELECT FROM shortline.queues WHERE store = '%s' FOR UPDATE", held))
+		release, err := primary.Postgres.Hold(ctx,
+			"shortline", fmt.Sprintf("SELECT FROM shortline.queues WHERE store = '%s' FOR UPDATE", held))
 		w.check(err)
 		defer release()
 		var done sync.WaitGroup
 		var earlyErr error
 		done.Go(func() { earlyErr = early() })
 		w.eventually("the first transaction waits for the lock", func() bool {
-			rows, err := primary.Postgres.Rows(ctx, "shortline", "SELECT count(*) FROM pg_stat_activity WHERE wait_event_type = 'Lock' AND backend_xid IS NOT NULL")
+			rows, err := primary.Postgres.Rows(ctx, "shortline",
+				"SELECT count(*) FROM pg_stat_activity WHERE wait_event_type = 'Lock' AND backend_xid IS NOT NULL")
 			return err == nil && rows[0][0] == "1"
 		})
 		var lateDone sync.WaitGroup
 		var lateErr error
 		lateDone.Go(func() { lateErr = late() })
 		w.eventually("the second has committed", func() bool {
-			rows, err := primary.Postgres.Rows(ctx, "shortline", fmt.Sprintf(`SELECT s.body::json->>'name', q.length FROM shortline.stores s
+			rows, err := primary.Postgres.Rows(ctx,
+				"shortline", fmt.Sprintf(`SELECT s.body::json->>'name', q.length FROM shortline.stores s
 				JOIN shortline.queues q ON q.store = s.id WHERE s.id = '%s'`, last))
 			return err == nil && (rows[0][0] == "late" || rows[0][1] == "11")
 		})
@@ -160,10 +166,13 @@ func (w *world) commitAgainstXIDs() (faults []string) {
 	length := func(n int) *int { return &n }
 	time.Sleep(250 * time.Millisecond) // after a silence a node reads rows before it writes them, and waits for their locks
 	race(func() error {
-		_, err := w.client(a, session).SetQueues(ctx, []shortline.QueueUpdate{{ID: first, Length: length(77)}, {ID: held, Length: length(77)}, {ID: last, Length: length(77)}}, client.WriteOptions{})
+		_, err := w.client(a, session).SetQueues(ctx,
+			[]shortline.QueueUpdate{{ID: first, Length: length(77)}, {ID: held, Length: length(77)},
+				{ID: last, Length: length(77)}}, client.WriteOptions{})
 		return err
 	}, func() error {
-		_, err := w.client(b, session).SetQueue(ctx, shortline.QueueUpdate{ID: last, Length: length(11)}, client.WriteOptions{})
+		_, err := w.client(b, session).SetQueue(ctx, shortline.QueueUpdate{ID: last, Length: length(11)},
+			client.WriteOptions{})
 		return err
 	})
 	race(func() error {
@@ -182,7 +191,8 @@ func (w *world) commitAgainstXIDs() (faults []string) {
 		return err
 	})
 	rows, err := primary.Postgres.Rows(ctx, "shortline", fmt.Sprintf(
-		"SELECT kind, coalesce(length::text, body::json->>'name') FROM shortline.changes WHERE subject = '%s' ORDER BY xid, id", last))
+		"SELECT kind, coalesce(length::text, body::json->>'name') FROM shortline.changes WHERE subject = '%s' "+
+			"ORDER BY xid, id", last))
 	w.check(err)
 	if got := fmt.Sprint(rows[len(rows)-4:]); got != "[[3 77] [3 11] [1 early] [1 late]]" {
 		w.Fatalf("the test did not get what it wants: the feed ends with %s", got)
@@ -239,14 +249,16 @@ func (w *world) testBusyNeighbour() {
 		w.setQueue(from, new(client.Session), w.stores[i], 100+i)
 		for _, n := range w.Nodes() {
 			w.eventually(fmt.Sprintf("%s shows what %s was told", n.Name(), from.Name()), func() bool {
-				a, err := w.client(n, new(client.Session)).Nearby(w.deadline(), client.NearbyQuery{Lat: 51.5, Lng: -0.12})
+				a, err := w.client(n, new(client.Session)).Nearby(w.deadline(),
+					client.NearbyQuery{Lat: 51.5, Lng: -0.12})
 				w.check(err)
 				q, err := w.client(n, new(client.Session)).Queue(w.deadline(), w.stores[i], client.ReadOptions{})
 				w.check(err)
 				return q.Length == 100+i && a.LagS < 1.5
 			})
 		}
-		strong, err := w.client(from, new(client.Session)).Queue(w.deadline(), w.stores[i], client.ReadOptions{Consistency: client.Strong})
+		strong, err := w.client(from, new(client.Session)).Queue(w.deadline(), w.stores[i],
+			client.ReadOptions{Consistency: client.Strong})
 		w.check(err)
 		if strong.Length != 100+i {
 			w.Errorf("a strong read at %s tells %d", from.Name(), strong.Length)
@@ -259,7 +271,9 @@ func (w *world) advises(id regions.ID, what string) {
 	w.Helper()
 	w.eventually("what is next for "+string(id)+" has "+what, func() bool {
 		c, err := w.cluster()
-		return err == nil && slices.ContainsFunc(c.Regions, func(r regions.ClusterRegion) bool { return r.Name == id && strings.Contains(r.Next, what) })
+		return err == nil && slices.ContainsFunc(c.Regions, func(r regions.ClusterRegion) bool {
+			return r.Name == id && strings.Contains(r.Next, what)
+		})
 	})
 }
 
@@ -281,7 +295,9 @@ func (w *world) testWithout() {
 					return
 				default:
 				}
-				a, err := c.Nearby(w.Context(), client.NearbyQuery{Lat: 51.5, Lng: -0.12, Limit: 10, ReadOptions: client.ReadOptions{Consistency: client.Eventual}})
+				a, err := c.Nearby(w.Context(), client.NearbyQuery{
+					Lat: 51.5, Lng: -0.12, Limit: 10, ReadOptions: client.ReadOptions{Consistency: client.Eventual},
+				})
 				if err == nil && len(a.Stores) != 10 {
 					err = fmt.Errorf("%d stores", len(a.Stores))
 				}
@@ -424,7 +440,8 @@ func testPlanetCommand(t *testing.T, end syscall.Signal) {
 			t.Fatal(err)
 		}
 	}
-	cmd := command(t, "planet", "--dir", dir, "--regions", "us-east,mars", "--nodes", "1", "--stores", stores, "--simulate", "--program", program)
+	cmd := command(t, "planet", "--dir", dir, "--regions", "us-east,mars", "--nodes", "1", "--stores", stores,
+		"--simulate", "--program", program)
 	stderr := new(safeBuffer)
 	cmd.Stderr = stderr
 	out, err := cmd.StdoutPipe()
@@ -447,7 +464,8 @@ func testPlanetCommand(t *testing.T, end syscall.Signal) {
 	}
 	var f planetFile
 	f.read(t, filepath.Join(dir, "planet.json"))
-	if f.Primary != "us-east" || len(f.Regions) != 2 || f.Regions[1].Name != "mars" || f.AdminKey == "" || len(f.pids()) != 2*(1+3+1) {
+	if f.Primary != "us-east" || len(f.Regions) != 2 || f.Regions[1].Name != "mars" || f.AdminKey == "" ||
+		len(f.pids()) != 2*(1+3+1) {
 		t.Errorf("planet.json is %+v", f)
 	}
 	for _, pid := range f.pids() {
@@ -466,7 +484,9 @@ func testPlanetCommand(t *testing.T, end syscall.Signal) {
 	}
 	gone := func() bool {
 		_, err := os.Stat(dir)
-		return errors.Is(err, os.ErrNotExist) && !slices.ContainsFunc(f.pids(), func(pid int) bool { return syscall.Kill(pid, 0) == nil })
+		return errors.Is(err, os.ErrNotExist) && !slices.ContainsFunc(f.pids(), func(pid int) bool {
+			return syscall.Kill(pid, 0) == nil
+		})
 	}
 	if end == syscall.SIGINT && !gone() {
 		t.Error("something is left")
@@ -515,7 +535,8 @@ func TestPlanetGoesOn(t *testing.T) {
 	w.switchTo("eu-west")
 	key, addr, first := w.AdminKey(), w.Nodes()[0].API(), w.Planet
 	last := w.keyed(w.Nodes()[0], w.stores[1], "before-the-end")
-	o := planet.Options{Dir: dir, Program: testProgram(t), Env: []string{"SHORTLINE_TEST_MAIN=1"}, Grants: postgres.Grants(), NoFsync: true, Output: w.out}
+	o := planet.Options{Dir: dir, Program: testProgram(t), Env: []string{"SHORTLINE_TEST_MAIN=1"},
+		Grants: postgres.Grants(), NoFsync: true, Output: w.out}
 	goOn := func() {
 		t.Helper()
 		p, err := planet.Start(w.deadline(), o)
@@ -524,7 +545,8 @@ func TestPlanetGoesOn(t *testing.T) {
 		t.Cleanup(func() { _ = p.Stop() })
 		w.eventually("writes are confirmed", func() bool { return w.Primary() == "eu-west" && w.durable() })
 		if w.AdminKey() != key || w.Nodes()[0].API() != addr || !w.Kept() {
-			t.Errorf("it is another planet: key %v, address %s, was %s, kept %v", w.AdminKey() == key, w.Nodes()[0].API(), addr, w.Kept())
+			t.Errorf("it is another planet: key %v, address %s, was %s, kept %v",
+				w.AdminKey() == key, w.Nodes()[0].API(), addr, w.Kept())
 		}
 		for _, n := range w.Nodes() {
 			if got, name := w.length(n, last, w.stores[1]), w.name(n); got != 1 || name != "first" {

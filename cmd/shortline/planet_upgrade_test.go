@@ -61,7 +61,8 @@ func (w *world) versionOf(admin string) string {
 	w.check(err)
 	w.check(res.Body.Close())
 	for line := range strings.Lines(string(text)) {
-		if rest, ok := strings.CutPrefix(line, `shortline_build_info{version="`); ok && res.StatusCode == http.StatusOK {
+		if rest, ok := strings.CutPrefix(line, `shortline_build_info{version="`); ok &&
+			res.StatusCode == http.StatusOK {
 			version, _, _ := strings.Cut(rest, `"`)
 			return version
 		}
@@ -79,7 +80,8 @@ func TestPlanetUpgrades(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts three regions")
 	}
-	w := startWorld(t, 8, planet.Options{Program: os.Getenv("SHORTLINE_TEST_OLD"), Nodes: 2, Env: []string{"SHORTLINE_TEST_VERSION=n"}, NodeArgs: []string{"--write-hold", "30s"}})
+	w := startWorld(t, 8, planet.Options{Program: os.Getenv("SHORTLINE_TEST_OLD"), Nodes: 2,
+		Env: []string{"SHORTLINE_TEST_VERSION=n"}, NodeArgs: []string{"--write-hold", "30s"}})
 	for _, n := range w.Nodes() {
 		w.Logf("%s is of version %s", n.Name(), w.versionOf(n.Admin()))
 	}
@@ -136,7 +138,9 @@ func (w *world) restart(b *balancer, of ...*planet.Region) {
 	first := w.Primary()
 	again := func(id regions.ID) {
 		w.check(w.Region(id).Postgres.Restart(w.deadline()))
-		w.eventually(fmt.Sprintf("%s follows, and each write is confirmed", id), func() bool { return w.follows(id) && w.durable() })
+		w.eventually(fmt.Sprintf("%s follows, and each write is confirmed", id), func() bool {
+			return w.follows(id) && w.durable()
+		})
 	}
 	var next regions.ID
 	for _, r := range of {
@@ -155,7 +159,8 @@ func (w *world) switchTo(next regions.ID) {
 	w.Helper()
 	w.eventually("the regions move the primary to "+string(next), func() bool {
 		var answer map[string]any
-		_, err := w.client(w.Nodes()[0], nil).AdminPost(w.deadline(), "switchover", map[string]any{"to": next, "reason": "a test"}, &answer)
+		_, err := w.client(w.Nodes()[0], nil).AdminPost(w.deadline(),
+			"switchover", map[string]any{"to": next, "reason": "a test"}, &answer)
 		return err == nil || w.Primary() == next
 	})
 	w.eventually(string(next)+" takes writes", func() bool { return w.Primary() == next && w.durable() })

@@ -107,7 +107,9 @@ func (w *world) eventually(what string, ok func() bool) {
 
 // store is a store as the test has put it, under a name.
 func (w *world) store(i int, name string) shortline.Store {
-	return shortline.Store{ID: w.stores[i], Name: name, Lat: 51.5 + float64(i)*1e-4, Lng: -0.12, Timezone: "Europe/London"}
+	return shortline.Store{
+		ID: w.stores[i], Name: name, Lat: 51.5 + float64(i)*1e-4, Lng: -0.12, Timezone: "Europe/London",
+	}
 }
 
 // put imports the stores and waits until every node has them.
@@ -116,7 +118,8 @@ func (w *world) put() {
 	var body strings.Builder
 	for i := range w.stores {
 		st := w.store(i, "first")
-		fmt.Fprintf(&body, `{"id":%q,"name":%q,"lat":%v,"lng":%v,"timezone":%q}`+"\n", st.ID, st.Name, st.Lat, st.Lng, st.Timezone)
+		fmt.Fprintf(&body, `{"id":%q,"name":%q,"lat":%v,"lng":%v,"timezone":%q}`+"\n", st.ID, st.Name, st.Lat,
+			st.Lng, st.Timezone)
 	}
 	session := new(client.Session)
 	_, err := w.client(w.Nodes()[0], session).ImportBytes(w.deadline(), client.NDJSON, []byte(body.String()))
@@ -138,7 +141,9 @@ func (w *world) caughtUp(s *client.Session) {
 // client sends each call once: an error is part of what is tested.
 func (w *world) client(n *planet.Node, s *client.Session) *client.Client {
 	w.Helper()
-	c, err := client.New(client.Config{Server: n.API(), AdminServer: n.Admin(), Key: w.AdminKey(), Session: s, HTTPClient: w.http, Attempts: 1})
+	c, err := client.New(client.Config{
+		Server: n.API(), AdminServer: n.Admin(), Key: w.AdminKey(), Session: s, HTTPClient: w.http, Attempts: 1,
+	})
 	w.check(err)
 	return c
 }
@@ -146,7 +151,8 @@ func (w *world) client(n *planet.Node, s *client.Session) *client.Client {
 // setQueue reports a length and returns the answer.
 func (w *world) setQueue(n *planet.Node, s *client.Session, id shortline.StoreID, length int) *client.SetQueueAnswer {
 	w.Helper()
-	a, err := w.client(n, s).SetQueue(w.deadline(), shortline.QueueUpdate{ID: id, Length: &length}, client.WriteOptions{})
+	a, err := w.client(n, s).SetQueue(w.deadline(), shortline.QueueUpdate{ID: id, Length: &length},
+		client.WriteOptions{})
 	w.check(err)
 	return a
 }
@@ -161,8 +167,10 @@ type truth struct {
 
 func (w *world) truth() truth {
 	w.Helper()
-	tr := truth{map[shortline.StoreID]int{}, map[shortline.StoreID]time.Time{}, map[shortline.StoreID]string{}, map[shortline.StoreID]uint64{}}
-	rows, err := w.Region(w.Primary()).Postgres.Rows(w.deadline(), "shortline", `SELECT s.id, s.rev, s.body::json->>'name', q.length,
+	tr := truth{map[shortline.StoreID]int{}, map[shortline.StoreID]time.Time{}, map[shortline.StoreID]string{},
+		map[shortline.StoreID]uint64{}}
+	rows, err := w.Region(w.Primary()).Postgres.Rows(w.deadline(),
+		"shortline", `SELECT s.id, s.rev, s.body::json->>'name', q.length,
 		(extract(epoch from q.observed_at) * 1000)::int8 FROM shortline.stores s JOIN shortline.queues q ON q.store = s.id WHERE NOT s.deleted`)
 	w.check(err)
 	for _, r := range rows {
@@ -191,12 +199,14 @@ func (w *world) everyCacheIs(tr truth) (faults []string) {
 			q, err := c.Queue(w.deadline(), id, client.ReadOptions{})
 			w.check(err)
 			if q.Length != tr.length[id] || q.Reported() && !q.UpdatedAt.Equal(tr.updatedAt[id]) {
-				faults = append(faults, fmt.Sprintf("%s: the queue of %s is %d of %v, in the database %d of %v", n.Name(), id, q.Length, q.UpdatedAt, tr.length[id], tr.updatedAt[id]))
+				faults = append(faults, fmt.Sprintf("%s: the queue of %s is %d of %v, in the database %d of %v",
+					n.Name(), id, q.Length, q.UpdatedAt, tr.length[id], tr.updatedAt[id]))
 			}
 			st, err := c.Store(w.deadline(), id, client.ReadOptions{})
 			w.check(err)
 			if st.Name != tr.name[id] {
-				faults = append(faults, fmt.Sprintf("%s: %s is called %q, in the database %q", n.Name(), id, st.Name, tr.name[id]))
+				faults = append(faults,
+					fmt.Sprintf("%s: %s is called %q, in the database %q", n.Name(), id, st.Name, tr.name[id]))
 			}
 		}
 	}
@@ -212,7 +222,8 @@ func (w *world) everyCacheIs(tr truth) (faults []string) {
 			rev, err := strconv.ParseUint(value[24:44], 10, 64)
 			w.check(err)
 			if value[44] == 'S' && (rev != tr.rev[id] || !strings.Contains(value, strconv.Quote(tr.name[id]))) {
-				faults = append(faults, fmt.Sprintf("Redis of %s: %s has rev %d, in the database %d", r.ID, id, rev, tr.rev[id]))
+				faults = append(faults,
+					fmt.Sprintf("Redis of %s: %s has rev %d, in the database %d", r.ID, id, rev, tr.rev[id]))
 			}
 		}
 	}

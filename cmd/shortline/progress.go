@@ -44,7 +44,8 @@ func newBar(w io.Writer, size int64) *bar {
 		return fmt.Sprintf(" %d rows, %.0f rows/s", n, float64(n)/max(time.Since(b.began).Seconds(), 1e-3))
 	})
 	if size == 0 {
-		b.bar = b.all.New(0, mpb.SpinnerStyle(), mpb.BarWidth(3), mpb.AppendDecorators(decor.CurrentKibiByte("% .1f"), rate))
+		b.bar = b.all.New(0, mpb.SpinnerStyle(), mpb.BarWidth(3),
+			mpb.AppendDecorators(decor.CurrentKibiByte("% .1f"), rate))
 		return b
 	}
 	b.bar = b.all.New(size, mpb.BarStyle().Rbound("]"), mpb.PrependDecorators(decor.Percentage(decor.WC{W: 5})),
@@ -89,7 +90,8 @@ func (p *plainLines) update(read int64, rows int) {
 	if p.size > 0 {
 		part = fmt.Sprintf(" (%d%% of the file read)", min(100, 100*read/p.size))
 	}
-	_, _ = fmt.Fprintf(p.w, "%d rows so far%s, %.0f rows/s\n", rows, part, float64(rows)/max(now.Sub(p.began).Seconds(), 1e-3))
+	_, _ = fmt.Fprintf(p.w, "%d rows so far%s, %.0f rows/s\n",
+		rows, part, float64(rows)/max(now.Sub(p.began).Seconds(), 1e-3))
 }
 
 func (p *plainLines) say(line string) {

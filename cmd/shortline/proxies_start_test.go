@@ -40,7 +40,8 @@ type proxyConfig struct{ kind, path, text string }
 func proxyConfigs(t *testing.T) (all []proxyConfig) {
 	text, err := os.ReadFile("../../docs/operations/proxies.md")
 	noError(t, err)
-	for _, m := range regexp.MustCompile("(?s)```(nginx|haproxy|caddy)\n(.*?)```").FindAllStringSubmatch(string(text), -1) {
+	for _, m := range regexp.MustCompile("(?s)```(nginx|haproxy|caddy)\n(.*?)```").FindAllStringSubmatch(string(text),
+		-1) {
 		all = append(all, proxyConfig{m[1], regexp.MustCompile("/queues").FindString(m[2]), m[2]})
 	}
 	if len(all) != 2*len(proxyKinds) {
@@ -77,7 +78,8 @@ func startProxy(t *testing.T, c proxyConfig, one, two *process) *frontProxy {
 	sites := host + ", " + p.addr + " {"
 	text := strings.NewReplacer("listen 443", "listen "+p.addr, "bind :443", "bind "+p.addr, "/etc/ssl", dir,
 		"www.example.org {", sites, "queues.example.org {", sites,
-		"127.0.0.1:8080", strings.TrimPrefix(one.api, "http://"), "127.0.0.1:8180", strings.TrimPrefix(two.api, "http://"),
+		"127.0.0.1:8080", strings.TrimPrefix(one.api, "http://"),
+		"127.0.0.1:8180", strings.TrimPrefix(two.api, "http://"),
 	).Replace(c.text)
 	noError(t, os.WriteFile(filepath.Join(dir, "config"), fmt.Appendf(nil, proxyKinds[c.kind].around, text), 0o600))
 

@@ -152,7 +152,8 @@ func (p *frontProxy) testImport(t *testing.T) {
 	defer func() { _ = body.Close() }()
 	sender.Go(func() {
 		for i := range 1500 {
-			_, err := fmt.Fprintf(rows, `{"id":"%s-%d","name":"Imported","lat":50,"lng":8%1500s}`+"\n", p.store(), i, "")
+			_, err := fmt.Fprintf(rows, `{"id":"%s-%d","name":"Imported","lat":50,"lng":8%1500s}`+"\n",
+				p.store(), i, "")
 			if err != nil {
 				return
 			}
@@ -206,7 +207,9 @@ func (p *frontProxy) testSocket(t *testing.T) {
 
 func (p *frontProxy) testCommands(t *testing.T) {
 	server := "https://" + p.addr + p.path
-	for args, want := range map[string]string{"queue set " + p.store() + " 7": "7 in line", "keys list": "first admin key"} {
+	for args, want := range map[string]string{
+		"queue set " + p.store() + " 7": "7 in line", "keys list": "first admin key",
+	} {
 		cmd := command(t, strings.Fields(args)...)
 		cmd.Env = append(cmd.Env, "SSL_CERT_FILE="+p.cert, "SHORTLINE_KEY="+p.key, "SHORTLINE_SERVER="+server,
 			"SHORTLINE_ADMIN_SERVER="+server)

@@ -29,8 +29,9 @@ func publicPair(t *testing.T, cert, key, name string) *x509.CertPool {
 	if err != nil {
 		t.Fatal(err)
 	}
-	template := &x509.Certificate{SerialNumber: big.NewInt(time.Now().UnixNano()), Subject: pkix.Name{CommonName: name}, IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)},
-		DNSNames: []string{name}, NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(time.Hour)}
+	template := &x509.Certificate{SerialNumber: big.NewInt(time.Now().UnixNano()), Subject: pkix.Name{CommonName: name},
+		IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)},
+		DNSNames:    []string{name}, NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(time.Hour)}
 	der, err := x509.CreateCertificate(rand.Reader, template, template, private.Public(), private)
 	if err != nil {
 		t.Fatal(err)
@@ -44,7 +45,8 @@ func publicPair(t *testing.T, cert, key, name string) *x509.CertPool {
 		t.Fatal(err)
 	}
 	text := pemOf(made)
-	if err := errors.Join(durable.WriteFile(key, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: secret})), durable.WriteFile(cert, text)); err != nil {
+	if err := errors.Join(durable.WriteFile(key, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: secret})),
+		durable.WriteFile(cert, text)); err != nil {
 		t.Fatal(err)
 	}
 	pool := x509.NewCertPool()
@@ -66,7 +68,9 @@ func TestServeOverTLS(t *testing.T) {
 		t.Fatalf("ready at %s", p.api)
 	}
 	name := func(pool *x509.CertPool) (string, error) {
-		c := &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: pool}, DisableKeepAlives: true, ForceAttemptHTTP2: true}}
+		c := &http.Client{Transport: &http.Transport{
+			TLSClientConfig: &tls.Config{RootCAs: pool}, DisableKeepAlives: true, ForceAttemptHTTP2: true,
+		}}
 		res, err := c.Get(p.api + "/healthz")
 		if err != nil {
 			return "", err
@@ -123,7 +127,9 @@ func TestPublicTLSSettings(t *testing.T) {
 		`--http-listen "80"`:         {"--http-listen", "80", "--tls-cert", "x", "--tls-key", "y"},
 		"is not an https:// URL":     {"--acme-domain", "a.example.org", "--acme-directory", "http://ca"},
 	} {
-		err := run(context.Background(), append([]string{"serve"}, args...), func(string) string { return "" }, strings.NewReader(""), new(bytes.Buffer), new(bytes.Buffer))
+		err := run(context.Background(), append([]string{"serve"}, args...), func(string) string {
+			return ""
+		}, strings.NewReader(""), new(bytes.Buffer), new(bytes.Buffer))
 		var usage *usageError
 		if !errors.As(err, &usage) || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v: %v, want %q", args, err, want)

@@ -50,8 +50,10 @@ What was observed before the report that is stored is not applied; that is a fai
 	}
 	flags := cmd.Flags()
 	flags.IntVar(&delta, "delta", 0, "change the length by this `number` instead")
-	flags.StringVar(&observed, "observed-at", "", "when it was seen, a `time` such as 2026-11-23T09:00:00Z (default: now)")
-	flags.StringVar(&key, "idempotency-key", "", "`text` that makes repetitions of this report count once (default: a new one)")
+	flags.StringVar(&observed,
+		"observed-at", "", "when it was seen, a `time` such as 2026-11-23T09:00:00Z (default: now)")
+	flags.StringVar(&key,
+		"idempotency-key", "", "`text` that makes repetitions of this report count once (default: a new one)")
 	flags.BoolVar(&asJSON, "json", false, "print what the API answered")
 	to := newTarget(a, flags, true)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -75,7 +77,8 @@ What was observed before the report that is stored is not applied; that is a fai
 		if asJSON {
 			err = printRaw(a.stdout, answer.Raw)
 		} else {
-			_, err = fmt.Fprintln(a.stdout, queueLine(answer.Queue, openingOf(cmd.Context(), c, &answer.Queue))+clampedNote(answer.Clamped))
+			_, err = fmt.Fprintln(a.stdout,
+				queueLine(answer.Queue, openingOf(cmd.Context(), c, &answer.Queue))+clampedNote(answer.Clamped))
 		}
 		if err == nil && !answer.Applied {
 			err = fmt.Errorf("queue set %s: not applied: %s", update.ID, answer.Reason)
@@ -157,14 +160,16 @@ func (r *lineReport) say(what string, rest []string, now time.Time) error {
 			at, err = now.Add(d).Truncate(time.Second), nil
 		}
 		if err != nil {
-			return fmt.Errorf("closed %q: give how long, such as 90m or 48h, or a time such as 2026-12-24T09:00:00+01:00; with neither it is for today", rest[0])
+			return fmt.Errorf("closed %q: give how long, such as 90m or 48h, "+
+				"or a time such as 2026-12-24T09:00:00+01:00; with neither it is for today", rest[0])
 		}
 		r.ClosedUntil = &at
 		return nil
 	}
 	if n, err := strconv.Atoi(what); err == nil {
 		if n < 0 || what[0] == '+' {
-			return fmt.Errorf("the length %s is no number of people; to change the line by it, use --delta %s", what, what)
+			return fmt.Errorf("the length %s is no number of people; to change the line by it, use --delta %s",
+				what, what)
 		}
 		r.Length = &n
 		return nil
@@ -337,7 +342,8 @@ func (w *watch) round(ctx context.Context) error {
 	for i, id := range w.ids {
 		g.Go(func() error {
 			var err error
-			if answers[i], err = w.client.Queue(groupCtx, id, client.ReadOptions{Consistency: client.Eventual}); err != nil {
+			if answers[i], err = w.client.Queue(groupCtx, id,
+				client.ReadOptions{Consistency: client.Eventual}); err != nil {
 				return fmt.Errorf("%s: %w", id, err)
 			}
 			return nil

@@ -27,13 +27,17 @@ import (
 // authorityFiles makes an authority and a certificate of loopback for both ends of a connection: name-ca.pem, name.pem, name.key.
 func authorityFiles(t *testing.T, dir, name string) planet.RedisTLS {
 	t.Helper()
-	f := planet.RedisTLS{CA: filepath.Join(dir, name+"-ca.pem"), Cert: filepath.Join(dir, name+".pem"), Key: filepath.Join(dir, name+".key")}
+	f := planet.RedisTLS{CA: filepath.Join(dir, name+"-ca.pem"), Cert: filepath.Join(dir, name+".pem"),
+		Key: filepath.Join(dir, name+".key")}
 	now := time.Now()
-	root := &x509.Certificate{SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: name}, NotBefore: now.Add(-time.Hour), NotAfter: now.Add(time.Hour),
+	root := &x509.Certificate{SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: name},
+		NotBefore: now.Add(-time.Hour), NotAfter: now.Add(time.Hour),
 		IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign}
 	rootKey, err1 := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	leaf := &x509.Certificate{SerialNumber: big.NewInt(2), Subject: pkix.Name{CommonName: name + " node"}, NotBefore: root.NotBefore, NotAfter: root.NotAfter,
-		IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)}, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth}}
+	leaf := &x509.Certificate{SerialNumber: big.NewInt(2), Subject: pkix.Name{CommonName: name + " node"},
+		NotBefore: root.NotBefore, NotAfter: root.NotAfter,
+		IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)},
+		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth}}
 	leafKey, err2 := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err := errors.Join(err1, err2); err != nil {
 		t.Fatal(err)
@@ -45,7 +49,9 @@ func authorityFiles(t *testing.T, dir, name string) planet.RedisTLS {
 		t.Fatal(err)
 	}
 	block := func(kind string, der []byte) []byte { return pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der}) }
-	if err := errors.Join(durable.WriteFile(f.CA, block("CERTIFICATE", rootDER)), durable.WriteFile(f.Cert, block("CERTIFICATE", leafDER)), durable.WriteFile(f.Key, block("PRIVATE KEY", secret))); err != nil {
+	if err := errors.Join(durable.WriteFile(f.CA, block("CERTIFICATE", rootDER)),
+		durable.WriteFile(f.Cert, block("CERTIFICATE", leafDER)),
+		durable.WriteFile(f.Key, block("PRIVATE KEY", secret))); err != nil {
 		t.Fatal(err)
 	}
 	return f
@@ -74,13 +80,18 @@ func TestRedisOverTLS(t *testing.T) {
 		change func(*node.Redis)
 		want   string // in the error; "": it answers
 	}{
-		"all as it should be":     {func(*node.Redis) {}, ""},
-		"without TLS":             {func(s *node.Redis) { *s = node.Redis{Addrs: first} }, "EOF"},
-		"without a certificate":   {func(s *node.Redis) { s.Cert, s.Key = "", "" }, "certificate required|refuse this node's certificate"},
-		"a stranger's":            {func(s *node.Redis) { s.Cert, s.Key = strangers.Cert, strangers.Key }, "unknown certificate authority|refuse this node's certificate"},
-		"it trusts others":        {func(s *node.Redis) { s.CA = strangers.CA }, "certificate signed by unknown authority"},
-		"it trusts the system's":  {func(s *node.Redis) { s.CA = "" }, "certificate signed by unknown authority"},
-		"a certificate elsewhere": {func(s *node.Redis) { s.Addrs = []string{strings.Replace(first[0], "127.0.0.1", "localhost", 1)} }, "not valid for any names"},
+		"all as it should be": {func(*node.Redis) {}, ""},
+		"without TLS":         {func(s *node.Redis) { *s = node.Redis{Addrs: first} }, "EOF"},
+		"without a certificate": {func(s *node.Redis) { s.Cert, s.Key = "", "" },
+			"certificate required|refuse this node's certificate"},
+		"a stranger's": {func(s *node.Redis) { s.Cert, s.Key = strangers.Cert, strangers.Key },
+			"unknown certificate authority|refuse this node's certificate"},
+		"it trusts others": {func(s *node.Redis) { s.CA = strangers.CA },
+			"certificate signed by unknown authority"},
+		"it trusts the system's": {func(s *node.Redis) { s.CA = "" }, "certificate signed by unknown authority"},
+		"a certificate elsewhere": {func(s *node.Redis) {
+			s.Addrs = []string{strings.Replace(first[0], "127.0.0.1", "localhost", 1)}
+		}, "not valid for any names"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := good
@@ -110,8 +121,12 @@ func TestDoctorLooksAtRedisCertificate(t *testing.T) {
 	s.certificates(&found, time.Now().Add(2*time.Hour))
 	s.serve.Redis.Key = f.CA
 	s.certificates(&found, time.Now())
-	for i, want := range []finding{{Verdict: fine, Detail: "CN=ours node, until"}, {Verdict: fail, Detail: "CN=ours node, until"}, {Verdict: fail, Fix: "correct --redis-tls-cert and --redis-tls-key"}} {
-		if got := found[i]; got.Check != "certificate for Redis" || got.Verdict != want.Verdict || !strings.Contains(got.Detail, want.Detail) || want.Fix != "" && got.Fix != want.Fix {
+	for i, want := range []finding{
+		{Verdict: fine, Detail: "CN=ours node, until"}, {Verdict: fail, Detail: "CN=ours node, until"},
+		{Verdict: fail, Fix: "correct --redis-tls-cert and --redis-tls-key"},
+	} {
+		if got := found[i]; got.Check != "certificate for Redis" || got.Verdict != want.Verdict ||
+			!strings.Contains(got.Detail, want.Detail) || want.Fix != "" && got.Fix != want.Fix {
 			t.Errorf("look %d: %+v", i, got)
 		}
 	}

@@ -34,20 +34,36 @@ func newRegionCommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{Use: "region", Short: "show regions, and move the primary", Long: regionHelp}
 	verbs := []verbSpec{
 		{verb: regions.VerbDrain, use: "drain REGION", short: "take a region out of service", arg: true,
-			long: "Sends the region's clients elsewhere, takes it out of the sync set, and then it is\ndrained. The primary is not drained: switch over first. One region stays on."},
+			long: "Sends the region's clients elsewhere, takes it out of the sync set, and then it is\ndrained. " +
+				"The primary is not drained: switch over first. One region stays on."},
 		{verb: regions.VerbUndrain, use: "undrain REGION", short: "put a region back into service", arg: true,
-			long: "Puts a drained region back into service, and lets one that came back from a\nfailure become primary again."},
+			long: "Puts a drained region back into service, and lets one that came back from a\n" +
+				"failure become primary again."},
 		{verb: regions.VerbSwitchover, use: "switchover --to REGION", short: "move the primary, without loss", to: true,
-			long: "Moves the primary to another region that is caught up. Writes wait for less than a\nsecond, plus some round trips between the regions; nothing is lost. A step that\ntakes too long rolls back."},
-		{verb: regions.VerbFailover, use: "failover --to REGION", short: "make another region primary, the old one being gone", to: true,
-			long: "Makes another region primary without the old one. Every standby that may have\nconfirmed a write has to answer, and the one with the most becomes primary.\n--allow-data-loss goes on without those that are silent: acknowledged writes may\nbe lost, and the region's name has to be typed out."},
-		{verb: regions.VerbRebuild, use: "rebuild REGION", short: "copy a region's database anew from the primary", arg: true,
-			long: "Replaces the database of a standby by a new copy of the primary's, where it is damaged\nor does not follow. Writes that only it has are saved first, in the folder lost of its\nagent. The old data stays until the copy is complete, and is removed then; where the\ndisk has no room for both it goes before, if the primary has all of it."},
-		{verb: regions.VerbPause, use: "pause", short: "let no failover happen by itself", long: "Stops automatic failovers and practice switchovers until \"shortline region resume\"."},
-		{verb: regions.VerbResume, use: "resume", short: "let failovers happen by themselves again", long: "Ends what \"shortline region pause\" began."},
-		{verb: regions.VerbAck, use: "ack", short: "acknowledge the last automatic failover", long: "Says that people know of the last automatic failover. Until then, and for an hour,\nno other happens by itself."},
+			long: "Moves the primary to another region that is caught up. Writes wait for less than a\nsecond, " +
+				"plus some round trips between the regions; nothing is lost. A step that\ntakes too long rolls back."},
+		{verb: regions.VerbFailover, use: "failover --to REGION",
+			short: "make another region primary, the old one being gone", to: true,
+			long: "Makes another region primary without the old one. Every standby that may have\n" +
+				"confirmed a write has to answer, and the one with the most becomes primary.\n" +
+				"--allow-data-loss goes on without those that are silent: acknowledged writes may\n" +
+				"be lost, and the region's name has to be typed out."},
+		{verb: regions.VerbRebuild, use: "rebuild REGION", short: "copy a region's database anew from the primary",
+			arg: true,
+			long: "Replaces the database of a standby by a new copy of the primary's, where it is damaged\n" +
+				"or does not follow. Writes that only it has are saved first, in the folder lost of its\nagent. " +
+				"The old data stays until the copy is complete, and is removed then; where the\n" +
+				"disk has no room for both it goes before, if the primary has all of it."},
+		{verb: regions.VerbPause, use: "pause", short: "let no failover happen by itself",
+			long: "Stops automatic failovers and practice switchovers until \"shortline region resume\"."},
+		{verb: regions.VerbResume, use: "resume", short: "let failovers happen by themselves again",
+			long: "Ends what \"shortline region pause\" began."},
+		{verb: regions.VerbAck, use: "ack", short: "acknowledge the last automatic failover",
+			long: "Says that people " +
+				"know of the last automatic failover. Until then, and for an hour,\nno other happens by itself."},
 	}
-	cmd.AddCommand(newRegionListCommand(a), newRegionExplainCommand(a), newRegionHistoryCommand(a), newRegionWatchCommand(a), newRegionSettingsCommand(a))
+	cmd.AddCommand(newRegionListCommand(a), newRegionExplainCommand(a), newRegionHistoryCommand(a),
+		newRegionWatchCommand(a), newRegionSettingsCommand(a))
 	for _, v := range verbs {
 		cmd.AddCommand(v.command(a))
 	}
@@ -110,7 +126,8 @@ func (v verbSpec) command(a *app) *cobra.Command {
 		f.StringVar(&r.region, "to", "", "`region` that becomes primary")
 	}
 	if v.verb == regions.VerbFailover {
-		f.BoolVar(&r.lossy, "allow-data-loss", false, "go on without those that may have confirmed writes and are silent")
+		f.BoolVar(&r.lossy, "allow-data-loss", false,
+			"go on without those that may have confirmed writes and are silent")
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if v.arg {
@@ -141,7 +158,8 @@ func (r *verbRun) check(cmd *cobra.Command) error {
 	}
 	for _, rule := range r.force {
 		if !regions.Rule(rule).Forceable() {
-			return usagef(cmd, "--force %s: that rule cannot be overridden; those that can: %s", rule, joinRules(regions.Forceables()))
+			return usagef(cmd, "--force %s: that rule cannot be overridden; those that can: %s",
+				rule, joinRules(regions.Forceables()))
 		}
 	}
 	if len(r.force) > 0 && r.reason == "" {
@@ -281,7 +299,8 @@ func (r *verbRun) ask(plan regions.Outcome) error {
 		return err
 	}
 	line, err := bufio.NewReader(in).ReadString('\n')
-	if typed := strings.TrimSpace(line); err != nil && typed == "" || typed != want && !(want == "y" && strings.EqualFold(typed, "yes")) {
+	if typed := strings.TrimSpace(line); err != nil && typed == "" ||
+		typed != want && !(want == "y" && strings.EqualFold(typed, "yes")) {
 		return errors.New("nothing was done")
 	}
 	if forced {
@@ -313,9 +332,11 @@ func (r *verbRun) await(ctx context.Context, c *client.Client, out regions.Outco
 		case <-ctx.Done():
 			t.Stop()
 			if errors.Is(ctx.Err(), context.DeadlineExceeded) {
-				return fmt.Errorf("it is still under way after %v; shortline region watch shows how far it is", r.timeout)
+				return fmt.Errorf("it is still under way after %v; shortline region watch shows how far it is",
+					r.timeout)
 			}
-			return errors.New("not waited for any longer; it goes on by itself, and shortline region watch shows how far it is")
+			return errors.New(
+				"not waited for any longer; it goes on by itself, and shortline region watch shows how far it is")
 		case <-t.C:
 		}
 	}
@@ -347,7 +368,9 @@ func (r *verbRun) progress(cluster regions.Cluster) string {
 }
 
 // done tells whether a verb has come to its end, and the entry of the history that says which.
-func (r *verbRun) done(ctx context.Context, c *client.Client, out regions.Outcome, cluster regions.Cluster) (bool, *regions.Entry) {
+func (r *verbRun) done(
+	ctx context.Context, c *client.Client, out regions.Outcome, cluster regions.Cluster,
+) (bool, *regions.Entry) {
 	switch r.verb {
 	case regions.VerbDrain:
 		return r.within(cluster).State == regions.Drained, nil
@@ -397,21 +420,27 @@ func (r *verbRun) finish(end *regions.Entry) error {
 		return err
 	}
 	if string(end.To) != r.region {
-		return fmt.Errorf("%s is primary in epoch %d, not %s; shortline region history says why", end.To, end.Epoch, r.region)
+		return fmt.Errorf("%s is primary in epoch %d, not %s; shortline region history says why",
+			end.To, end.Epoch, r.region)
 	}
 	return nil
 }
 
 func newRegionListCommand(a *app) *cobra.Command {
-	cmd := &cobra.Command{Use: "list", Short: "list the regions, and what would happen if the primary failed now", Args: cobra.NoArgs}
+	cmd := &cobra.Command{Use: "list", Short: "list the regions, and what would happen if the primary failed now",
+		Args: cobra.NoArgs}
 	return show(a, cmd, "cluster", func(c regions.Cluster) error {
 		return printCluster(a.stdout, c, terminalWidth(a.stdout), a.bold)
 	})
 }
 
 func newRegionExplainCommand(a *app) *cobra.Command {
-	cmd := &cobra.Command{Use: "explain REGION", Short: "say why a region can or cannot be primary now", Args: cobra.ExactArgs(1)}
-	return show(a, cmd, "regions/%s/explain", func(e regions.Explanation) error { return printExplanation(a.stdout, e, a.bold) })
+	cmd := &cobra.Command{
+		Use: "explain REGION", Short: "say why a region can or cannot be primary now", Args: cobra.ExactArgs(1),
+	}
+	return show(a, cmd, "regions/%s/explain", func(e regions.Explanation) error {
+		return printExplanation(a.stdout, e, a.bold)
+	})
 }
 
 // history is the answer that has it, newest first.
@@ -420,7 +449,8 @@ type history struct {
 }
 
 func newRegionHistoryCommand(a *app) *cobra.Command {
-	cmd := &cobra.Command{Use: "history", Short: "list what happened, newest first: who, why, and how long writes waited", Args: cobra.NoArgs}
+	cmd := &cobra.Command{Use: "history",
+		Short: "list what happened, newest first: who, why, and how long writes waited", Args: cobra.NoArgs}
 	return show(a, cmd, "history", func(h history) error {
 		return printHistory(a.stdout, h.History, true, terminalWidth(a.stdout), a.bold)
 	})
@@ -529,7 +559,8 @@ func printCluster(w io.Writer, c regions.Cluster, width int, bold func(string) s
 			return err
 		}
 	}
-	t := table{head: []string{"REGION", "ROLE", "STATE", "CONFIRMS", "LAG", "DATABASE"}, right: []bool{false, false, false, false, true, false}}
+	t := table{head: []string{"REGION", "ROLE", "STATE", "CONFIRMS", "LAG", "DATABASE"},
+		right: []bool{false, false, false, false, true, false}}
 	for _, r := range c.Regions {
 		state := string(r.State)
 		if r.Held {
@@ -595,13 +626,16 @@ func clusterText(c regions.Cluster) string {
 	if r := c.Risk; r != nil {
 		switch {
 		case r.Barred != "":
-			fmt.Fprintf(&b, "fail now: %s at risk, and it would need an operator: %s (rule %s)\n", byteCount(r.Bytes), r.Why, r.Barred)
+			fmt.Fprintf(&b, "fail now: %s at risk, and it would need an operator: %s (rule %s)\n",
+				byteCount(r.Bytes), r.Why, r.Barred)
 		default:
-			fmt.Fprintf(&b, "fail now: %s at risk, writes would wait for about %.0f s, %s would take over\n", byteCount(r.Bytes), r.PauseS, r.To)
+			fmt.Fprintf(&b, "fail now: %s at risk, writes would wait for about %.0f s, %s would take over\n",
+				byteCount(r.Bytes), r.PauseS, r.To)
 		}
 	}
 	if op := c.Operation; op != nil {
-		fmt.Fprintf(&b, "under way: %s from %s to %s in epoch %d, last step %s, since %s\n", op.Kind, op.From, cmp.Or(string(op.Target), string(op.To), someRegion), op.Epoch, op.Step, ago(c.At.Sub(op.Begun)))
+		fmt.Fprintf(&b, "under way: %s from %s to %s in epoch %d, last step %s, since %s\n", op.Kind, op.From,
+			cmp.Or(string(op.Target), string(op.To), someRegion), op.Epoch, op.Step, ago(c.At.Sub(op.Begun)))
 	}
 	for _, blocked := range c.Blocked {
 		fmt.Fprintf(&b, "barred: %s\n", blocked.Error())
@@ -615,7 +649,8 @@ func clusterText(c regions.Cluster) string {
 		fmt.Fprintf(&b, "automation paused by %s: %s\n", c.Paused.By, c.Paused.Why)
 	}
 	if last := c.LastAutomatic; last != nil && last.Acknowledged == nil {
-		fmt.Fprintf(&b, "not acknowledged: the failover from %s to %s, %s; shortline region ack\n", last.From, last.To, ago(c.At.Sub(last.At)))
+		fmt.Fprintf(&b, "not acknowledged: the failover from %s to %s, %s; shortline region ack\n",
+			last.From, last.To, ago(c.At.Sub(last.At)))
 	}
 	if !c.Complete {
 		b.WriteString("this node could not ask the control leader; it tells what it knew\n")
@@ -660,7 +695,8 @@ func printExplanation(w io.Writer, e regions.Explanation, bold func(string) stri
 
 // printHistory is region history; evidence says whether what each entry rests on stands below it.
 func printHistory(w io.Writer, entries []regions.Entry, evidence bool, width int, bold func(string) string) error {
-	t := table{head: []string{"WHY", "WHEN", "EVENT", "WHAT", "EPOCH", "PAUSE", "BY"}, right: []bool{false, false, false, false, true, true, false}}
+	t := table{head: []string{"WHY", "WHEN", "EVENT", "WHAT", "EPOCH", "PAUSE", "BY"},
+		right: []bool{false, false, false, false, true, true, false}}
 	for _, e := range entries {
 		what, pause := string(e.Region), "-"
 		if e.To != "" || e.From != "" {
@@ -686,7 +722,8 @@ func printHistory(w io.Writer, entries []regions.Entry, evidence bool, width int
 // printEntry tells one operation with its steps.
 func printEntry(w io.Writer, e regions.Entry) error {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s from %s to %s in epoch %d: writes waited for %.2f s\n", e.Event, e.From, e.To, e.Epoch, e.PauseMS/1000)
+	fmt.Fprintf(&b, "%s from %s to %s in epoch %d: writes waited for %.2f s\n",
+		e.Event, e.From, e.To, e.Epoch, e.PauseMS/1000)
 	for _, m := range e.Steps {
 		if m.Step == regions.StepIntent && m.TookMS > 0 {
 			m.Note = cmp.Or(m.Note, "had passed when it began")

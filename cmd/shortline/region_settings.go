@@ -38,7 +38,8 @@ type settingsRun struct {
 
 func newRegionSettingsCommand(a *app) *cobra.Command {
 	r := &settingsRun{a: a, set: map[string]string{}}
-	cmd := &cobra.Command{Use: "settings [NAME=VALUE…]", Short: "show settings of every region's PostgreSQL, and change them", Long: settingsHelp,
+	cmd := &cobra.Command{Use: "settings [NAME=VALUE…]",
+		Short: "show settings of every region's PostgreSQL, and change them", Long: settingsHelp,
 		Example: "  shortline region settings work_mem=8MB\n  shortline region settings max_connections=400 --restart"}
 	f := cmd.Flags()
 	r.target = newAdminTarget(a, f)
@@ -81,9 +82,11 @@ func (r *settingsRun) run(ctx context.Context) error {
 		out, raw, err := r.step(ctx, c)
 		switch {
 		case errors.Is(ctx.Err(), context.DeadlineExceeded):
-			return fmt.Errorf("not done after %v; the last step was %q, and the same command goes on from there", r.timeout, said)
+			return fmt.Errorf("not done after %v; the last step was %q, and the same command goes on from there",
+				r.timeout, said)
 		case answered(err, http.StatusNotFound):
-			return errors.New("this node is of an older version, which changes no settings: upgrade it, or name another one as --admin-server")
+			return errors.New("this node is of an older version, which changes no settings: upgrade it, " +
+				"or name another one as --admin-server")
 		case err != nil && !answered(err, http.StatusServiceUnavailable, http.StatusGatewayTimeout): // those pass by themselves
 			return r.target.explain(err)
 		case err != nil:
@@ -108,7 +111,8 @@ func (r *settingsRun) step(ctx context.Context, c *client.Client) (out regions.S
 	if len(r.set) == 0 && !r.restart && !r.whole {
 		answer, err = c.AdminGet(ctx, "settings", &out)
 	} else {
-		answer, err = c.AdminPost(ctx, "settings", map[string]any{"set": r.set, "restart": r.restart, "restart_primary": r.whole}, &out)
+		answer, err = c.AdminPost(ctx,
+			"settings", map[string]any{"set": r.set, "restart": r.restart, "restart_primary": r.whole}, &out)
 	}
 	return out, answer.Raw, err
 }

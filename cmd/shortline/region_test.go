@@ -35,21 +35,31 @@ func controlPlane(t *testing.T, blockers ...*regions.RefusedError) *fakeAPI {
 		_ = json.Unmarshal(body, &v)
 		switch {
 		case r.URL.Path == "/admin/v1/cluster":
-			rejoins := &regions.DatabaseStatus{Role: regions.RoleRejoin, Rejoin: &regions.RejoinStatus{Step: "basebackup", Done: 3 << 20, Total: 5 << 30}}
-			c := regions.Cluster{Cluster: "x", Primary: "a", PrimaryEpoch: 1, Complete: true, Durability: regions.Durability{Mode: regions.Quorum}, Risk: &regions.Risk{To: "b", PauseS: 3},
-				Regions: []regions.ClusterRegion{{Name: "a", Role: "primary", State: regions.Active}, {Name: "b", Role: "standby", State: regions.Drained, Sync: true, LagBytes: &lag, Database: rejoins}}}
+			rejoins := &regions.DatabaseStatus{Role: regions.RoleRejoin,
+				Rejoin: &regions.RejoinStatus{Step: "basebackup", Done: 3 << 20, Total: 5 << 30}}
+			c := regions.Cluster{Cluster: "x", Primary: "a", PrimaryEpoch: 1, Complete: true,
+				Durability: regions.Durability{Mode: regions.Quorum}, Risk: &regions.Risk{To: "b", PauseS: 3},
+				Regions: []regions.ClusterRegion{
+					{Name: "a", Role: "primary", State: regions.Active},
+					{Name: "b", Role: "standby", State: regions.Drained, Sync: true, LagBytes: &lag, Database: rejoins},
+				}}
 			if begun {
 				c.PrimaryEpoch = 2
 			}
 			return send(c)
 		case r.URL.Path == "/admin/v1/history":
-			return send(map[string]any{"history": []regions.Entry{{N: 1, At: time.Unix(0, 0), Event: "switchover", From: "a", To: "b", Epoch: 2, PauseMS: 420, By: "me", Why: "evil\x1b[2J",
-				Evidence: []string{"evil\x1b[2J", "a is\x1b[2J silent"}, Steps: []regions.Mark{{Step: regions.StepLease, TookMS: 100}}}}})
+			return send(
+				map[string]any{"history": []regions.Entry{{N: 1, At: time.Unix(0, 0), Event: "switchover", From: "a",
+					To: "b", Epoch: 2, PauseMS: 420, By: "me", Why: "evil\x1b[2J",
+					Evidence: []string{"evil\x1b[2J", "a is\x1b[2J silent"},
+					Steps:    []regions.Mark{{Step: regions.StepLease, TookMS: 100}}}}})
 		case strings.HasSuffix(r.URL.Path, "/explain"):
-			return send(regions.Explanation{Region: "b", Summary: "b cannot", Switchover: []regions.Check{{Rule: regions.RuleHeld, Detail: "it is back", Forceable: true}}})
+			return send(regions.Explanation{Region: "b", Summary: "b cannot",
+				Switchover: []regions.Check{{Rule: regions.RuleHeld, Detail: "it is back", Forceable: true}}})
 		case r.Method == http.MethodPost:
 			begun = begun || !v.DryRun && len(blockers) == 0
-			return send(regions.Outcome{Verb: "switchover", Region: v.To, DryRun: v.DryRun, Accepted: len(blockers) == 0, Epoch: 2, Blockers: blockers,
+			return send(regions.Outcome{Verb: "switchover", Region: v.To, DryRun: v.DryRun,
+				Accepted: len(blockers) == 0, Epoch: 2, Blockers: blockers,
 				Plan: regions.Plan{PauseS: 0.5, BehindBytes: 10, Steps: []string{"one", "two"}}})
 		}
 		return false
@@ -83,14 +93,20 @@ func TestRegionCommands(t *testing.T) {
 		{"region switchover --to b --yes -o json", api, 0, `"pause_ms":420`, `{"to":"b"}`},
 		{"region switchover --to c --yes", api, 1, "b is primary in epoch 2, not c", `{"to":"c"}`},
 		{"region switchover --to b --yes --wait=false", api, 0, "is under way", `{"to":"b"}`},
-		{"region switchover --to b --yes", held, 1, "it is back (rule held), which --force held overrides", `{"dry_run":true,"to":"b"}`},
+		{"region switchover --to b --yes", held, 1, "it is back (rule held), which --force held overrides",
+			`{"dry_run":true,"to":"b"}`},
 		{"region switchover --to b --force held", api, 2, "needs a --reason", ""},
 		{"region switchover --to b --force degraded --reason r", api, 2, "cannot be overridden", ""},
-		{"region switchover --to b --force held --reason r --yes", api, 1, "give it as --confirm", `{"dry_run":true,"force":["held"],"reason":"r","to":"b"}`},
-		{"region switchover --to b --force held --reason r --yes --confirm c", api, 1, `says "c"`, `{"confirm":"c","dry_run":true,"force":["held"],"reason":"r","to":"b"}`},
-		{"region switchover --to b --force held --reason r --yes --confirm b", api, 0, "writes waited", `{"confirm":"b","force":["held"],"reason":"r","to":"b"}`},
-		{"region failover --to b --allow-data-loss --yes", api, 1, "give it as --confirm", `{"allow_data_loss":true,"dry_run":true,"to":"b"}`},
-		{"region failover --to b --allow-data-loss --yes --confirm b", api, 0, "writes waited", `{"allow_data_loss":true,"confirm":"b","to":"b"}`},
+		{"region switchover --to b --force held --reason r --yes", api, 1, "give it as --confirm",
+			`{"dry_run":true,"force":["held"],"reason":"r","to":"b"}`},
+		{"region switchover --to b --force held --reason r --yes --confirm c", api, 1, `says "c"`,
+			`{"confirm":"c","dry_run":true,"force":["held"],"reason":"r","to":"b"}`},
+		{"region switchover --to b --force held --reason r --yes --confirm b", api, 0, "writes waited",
+			`{"confirm":"b","force":["held"],"reason":"r","to":"b"}`},
+		{"region failover --to b --allow-data-loss --yes", api, 1, "give it as --confirm",
+			`{"allow_data_loss":true,"dry_run":true,"to":"b"}`},
+		{"region failover --to b --allow-data-loss --yes --confirm b", api, 0, "writes waited",
+			`{"allow_data_loss":true,"confirm":"b","to":"b"}`},
 		{"region switchover --to b --allow-data-loss", api, 2, "unknown flag", ""},
 		{"region drain b --yes", api, 0, "drain b: done", `{}`},
 		{"region drain", api, 2, "accepts 1 arg", ""},
@@ -104,7 +120,8 @@ func TestRegionCommands(t *testing.T) {
 			tc.api.mu.Unlock()
 			got := shell(t, map[string]string{"SHORTLINE_ADMIN_SERVER": tc.api.URL}, "", strings.Fields(tc.args)...)
 			if got.code != tc.code || !strings.Contains(got.stdout+got.stderr, tc.out) {
-				t.Errorf("exit code %d, stdout %q, stderr %q; want %d with %q", got.code, got.stdout, got.stderr, tc.code, tc.out)
+				t.Errorf("exit code %d, stdout %q, stderr %q; want %d with %q",
+					got.code, got.stdout, got.stderr, tc.code, tc.out)
 			}
 			if strings.Contains(got.stdout, "\x1b") && !strings.Contains(tc.args, "json") {
 				t.Errorf("the terminal was told: %q", got.stdout)
@@ -138,8 +155,11 @@ func TestRegionVerbInterrupted(t *testing.T) {
 		time.AfterFunc(50*time.Millisecond, interrupt)
 		return true
 	}
-	got := shellContext(t, ctx, map[string]string{"SHORTLINE_ADMIN_SERVER": api.URL}, "", "region", "switchover", "--to", "b", "--yes")
-	if got.code != 1 || !strings.Contains(got.stderr, "it goes on by itself, and shortline region watch shows how far it is") || strings.Contains(got.stderr, "interrupted") {
+	got := shellContext(t, ctx, map[string]string{"SHORTLINE_ADMIN_SERVER": api.URL}, "", "region", "switchover",
+		"--to", "b", "--yes")
+	if got.code != 1 ||
+		!strings.Contains(got.stderr, "it goes on by itself, and shortline region watch shows how far it is") ||
+		strings.Contains(got.stderr, "interrupted") {
 		t.Errorf("exit code %d, stdout %q, stderr %q", got.code, got.stdout, got.stderr)
 	}
 }
@@ -147,16 +167,20 @@ func TestRegionVerbInterrupted(t *testing.T) {
 // That nobody can write comes before all else, and what to do about each region after the table.
 func TestRegionListSaysWhatIsWrong(t *testing.T) {
 	var b strings.Builder
-	c := regions.Cluster{Cluster: "x", Primary: "a", Complete: true, Stopped: &regions.Stopped{Why: "b does not stream", ForS: 34.2, Next: "shortline region drain b"},
+	c := regions.Cluster{Cluster: "x", Primary: "a", Complete: true,
+		Stopped: &regions.Stopped{Why: "b does not stream", ForS: 34.2, Next: "shortline region drain b"},
 		Regions: []regions.ClusterRegion{{Name: "a", Role: "primary"}, {Name: "b", Role: "standby", Next: "start it"}}}
 	if err := printCluster(&b, c, 0, func(text string) string { return text }); err != nil {
 		t.Fatal(err)
 	}
-	if text := b.String(); !strings.HasPrefix(text, "NOBODY CAN WRITE for 34 s: b does not stream\n  next: shortline region drain b\n\nREGION") || !strings.Contains(text, "\nnext for b: start it\n") {
+	if text := b.String(); !strings.HasPrefix(text,
+		"NOBODY CAN WRITE for 34 s: b does not stream\n  next: shortline region drain b\n\nREGION") ||
+		!strings.Contains(text, "\nnext for b: start it\n") {
 		t.Errorf("%s", text)
 	}
 	b.Reset()
-	if err := printExplanation(&b, regions.Explanation{Summary: "b cannot", Next: "start it", Stopped: c.Stopped}, func(text string) string { return text }); err != nil {
+	if err := printExplanation(&b, regions.Explanation{Summary: "b cannot", Next: "start it", Stopped: c.Stopped},
+		func(text string) string { return text }); err != nil {
 		t.Fatal(err)
 	}
 	if text := b.String(); !strings.HasPrefix(text, "b cannot\nnext: start it\nNOBODY CAN WRITE for 34 s") {
@@ -168,7 +192,8 @@ func TestRegionListSaysWhatIsWrong(t *testing.T) {
 }
 
 func TestRegionFrame(t *testing.T) {
-	s := seen{cluster: regions.Cluster{Cluster: "x", Primary: "a", Durability: regions.Durability{Mode: regions.Degraded, Why: strings.Repeat("because ", 30)}, Complete: true,
+	s := seen{cluster: regions.Cluster{Cluster: "x", Primary: "a",
+		Durability: regions.Durability{Mode: regions.Degraded, Why: strings.Repeat("because ", 30)}, Complete: true,
 		Operation: &regions.Operation{Kind: regions.Switchover, Marks: []regions.Mark{{Step: regions.StepLease}}},
 		Regions:   []regions.ClusterRegion{{Name: "a", Role: "primary"}, {Name: "b", Role: "standby", Silent: 3}}}}
 	for range 50 {

@@ -109,7 +109,8 @@ func (w *regionWatch) lines(ctx context.Context) error {
 		}
 		line := summary(s)
 		if line != last {
-			if _, err := fmt.Fprintln(w.app.stdout, time.Now().UTC().Format(time.RFC3339), printable(line)); err != nil {
+			if _, err := fmt.Fprintln(w.app.stdout, time.Now().UTC().Format(time.RFC3339),
+				printable(line)); err != nil {
 				return errOutput
 			}
 		}
@@ -144,7 +145,8 @@ func summary(s seen) string {
 		parts = append(parts, "nobody can write")
 	}
 	if op := c.Operation; op != nil {
-		parts = append(parts, fmt.Sprintf("%s to %s step %s", op.Kind, cmp.Or(string(op.Target), string(op.To), someRegion), op.Step))
+		parts = append(parts,
+			fmt.Sprintf("%s to %s step %s", op.Kind, cmp.Or(string(op.Target), string(op.To), someRegion), op.Step))
 	}
 	if c.Risk != nil && c.Risk.Barred != "" {
 		parts = append(parts, "a failover would need an operator: "+string(c.Risk.Barred))
@@ -192,7 +194,8 @@ func size(f *os.File) (width, height int) {
 // frame is one picture: no line is longer or more than the screen holds.
 func frame(s seen, width, height int, bold func(string) string, now time.Time) []byte {
 	var b bytes.Buffer
-	fmt.Fprintf(&b, "%s\n\n", bold(runewidth.Truncate("Shortline regions  "+now.Format("15:04:05")+"  Ctrl-C ends", width, "…")))
+	fmt.Fprintf(&b, "%s\n\n",
+		bold(runewidth.Truncate("Shortline regions  "+now.Format("15:04:05")+"  Ctrl-C ends", width, "…")))
 	if s.err != nil {
 		fmt.Fprintf(&b, "no answer: %s\n", printable(s.err.Error()))
 	} else {

@@ -77,7 +77,8 @@ func newVersionCommand(a *app) *cobra.Command {
 		Short: "print the version",
 		Args:  cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
-			_, err := fmt.Fprintf(a.stdout, "shortline %s (%s, %s/%s)\n", a.version, runtime.Version(), runtime.GOOS, runtime.GOARCH)
+			_, err := fmt.Fprintf(a.stdout, "shortline %s (%s, %s/%s)\n",
+				a.version, runtime.Version(), runtime.GOOS, runtime.GOARCH)
 			return err
 		},
 	}

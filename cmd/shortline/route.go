@@ -66,11 +66,16 @@ is known only to nodes that have a database (serve --geoip).`,
 }
 
 func printRoute(a *app, answer *client.RouteAnswer) error {
-	by := map[string]string{"query": "as asked", "geoip": "by the GeoIP database", "region": "not known, so that of the node's own region", "header": "by the header " + answer.Client.Header}[answer.Client.Source]
-	if _, err := fmt.Fprintf(a.stdout, "%s\nplace: %.4f,%.4f (%s)\n\n", printable(answer.Explanation), answer.Client.Lat, answer.Client.Lng, by); err != nil {
+	by := map[string]string{
+		"query": "as asked", "geoip": "by the GeoIP database", "region": "not known, so that of the node's own region",
+		"header": "by the header " + answer.Client.Header,
+	}[answer.Client.Source]
+	if _, err := fmt.Fprintf(a.stdout, "%s\nplace: %.4f,%.4f (%s)\n\n",
+		printable(answer.Explanation), answer.Client.Lat, answer.Client.Lng, by); err != nil {
 		return err
 	}
-	t := table{head: []string{"REGION", "DISTANCE", "HEALTH", "STATE", "URL", "WHY"}, right: []bool{false, true, false, false, false, false}}
+	t := table{head: []string{"REGION", "DISTANCE", "HEALTH", "STATE", "URL", "WHY"},
+		right: []bool{false, true, false, false, false, false}}
 	for _, r := range answer.Regions {
 		t.add(r.Name, distance(r.DistanceM), r.Health, r.State, r.URL, r.Why)
 	}
@@ -120,7 +125,8 @@ gdnsd's geoip plugin, LUA records of PowerDNS, or a change batch for Amazon Rout
 			}
 		}
 		if len(usable) == 0 {
-			return fmt.Errorf("no active region has a node with a public address; start nodes with --public-addr, or an IP address in --advertise-url")
+			return fmt.Errorf("no active region has a node with a public address; start nodes with --public-addr, " +
+				"or an IP address in --advertise-url")
 		}
 		return export(a.stdout, zone, usable)
 	}
@@ -157,7 +163,11 @@ func exportGdnsd(w io.Writer, zone string, rs []client.RegionInfo) error {
 		names = append(names, r.Name)
 		coords = append(coords, fmt.Sprintf("      %s => [ %.4f, %.4f ]", r.Name, r.Lat, r.Lng))
 	}
-	fmt.Fprintf(&b, "# gdnsd: into the file \"config\"; set geoip2_db to a city database\nservice_types => {\n  shortline => { %s, interval => 3, down_thresh => 3, up_thresh => 3 }\n}\nplugins => { geoip => {\n  maps => { shortline => {\n    geoip2_db => /usr/share/GeoIP/city.mmdb,\n    datacenters => [ %s ],\n    auto_dc_coords => {\n%s\n    }\n  } }\n  resources => { shortline => {\n    map => shortline, service_types => shortline,\n    dcmap => {\n",
+	fmt.Fprintf(&b, "# gdnsd: into the file \"config\"; set geoip2_db to a city database\nservice_types => {\n"+
+		"  shortline => { %s, interval => 3, down_thresh => 3, up_thresh => 3 }\n}\nplugins => { geoip => {\n"+
+		"  maps => { shortline => {\n    geoip2_db => /usr/share/GeoIP/city.mmdb,\n    datacenters => [ %s ],\n"+
+		"    auto_dc_coords => {\n%s\n    }\n  } }\n  resources => { shortline => {\n    map => shortline, "+
+		"service_types => shortline,\n    dcmap => {\n",
 		check, strings.Join(names, ", "), strings.Join(coords, "\n"))
 	for _, r := range rs {
 		var kinds []string
@@ -196,7 +206,9 @@ func apiPort(rs []client.RegionInfo) (port string, https bool) {
 func exportPowerDNS(w io.Writer, zone string, rs []client.RegionInfo) error {
 	port, _ := apiPort(rs)
 	var b strings.Builder
-	b.WriteString("; PowerDNS: enable-lua-records=yes and the geoip backend with a city database; EDNS client subnet: edns-subnet-processing=yes\n")
+	b.WriteString(
+		"; PowerDNS: enable-lua-records=yes and the geoip backend with a city database; EDNS client subnet: " +
+			"edns-subnet-processing=yes\n")
 	for _, kind := range []struct {
 		name string
 		six  bool
@@ -208,7 +220,9 @@ func exportPowerDNS(w io.Writer, zone string, rs []client.RegionInfo) error {
 			}
 		}
 		if len(all) > 0 {
-			fmt.Fprintf(&b, "%s. 30 IN LUA %s \"ifportup(%s, {%s}, {selector='pickclosest', backupSelector='pickclosest'})\"\n", zone, kind.name, port, strings.Join(all, ", "))
+			fmt.Fprintf(&b,
+				"%s. 30 IN LUA %s \"ifportup(%s, {%s}, {selector='pickclosest', backupSelector='pickclosest'})\"\n",
+				zone, kind.name, port, strings.Join(all, ", "))
 		}
 	}
 	_, err := io.WriteString(w, b.String())
@@ -237,8 +251,10 @@ func exportRoute53(w io.Writer, zone string, rs []client.RegionInfo) error {
 			if len(addrs) == 0 {
 				continue
 			}
-			rec := record{Name: zone + ".", Type: kind, SetIdentifier: r.Name, TTL: 30, GeoProximityLocation: map[string]any{"Bias": 0,
-				"Coordinates": map[string]string{"Latitude": strconv.FormatFloat(r.Lat, 'f', 2, 64), "Longitude": strconv.FormatFloat(r.Lng, 'f', 2, 64)}}}
+			rec := record{Name: zone + ".", Type: kind, SetIdentifier: r.Name, TTL: 30,
+				GeoProximityLocation: map[string]any{"Bias": 0,
+					"Coordinates": map[string]string{"Latitude": strconv.FormatFloat(r.Lat, 'f', 2, 64),
+						"Longitude": strconv.FormatFloat(r.Lng, 'f', 2, 64)}}}
 			for _, a := range addrs {
 				rec.ResourceRecords = append(rec.ResourceRecords, map[string]string{"Value": a})
 			}

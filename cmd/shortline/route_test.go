@@ -11,16 +11,25 @@ import (
 )
 
 var exportedRegions = []client.RegionInfo{
-	{Name: "eu-west", Lat: 53.35, Lng: -6.26, State: "active", URL: "https://eu.example:8443", Nodes: []client.RegionNode{{Name: "a", Addrs: []string{"192.0.2.1", "2001:db8::1"}}, {Name: "b", Addrs: []string{"192.0.2.2"}}}},
-	{Name: "us-east", Lat: 39.04, Lng: -77.49, State: "active", Nodes: []client.RegionNode{{Name: "c", Addrs: []string{"192.0.2.9"}}, {Name: "d", Addrs: []string{"no address", "::ffff:192.0.2.9"}}}},
+	{Name: "eu-west", Lat: 53.35, Lng: -6.26, State: "active", URL: "https://eu.example:8443",
+		Nodes: []client.RegionNode{
+			{Name: "a", Addrs: []string{"192.0.2.1", "2001:db8::1"}}, {Name: "b", Addrs: []string{"192.0.2.2"}},
+		}},
+	{Name: "us-east", Lat: 39.04, Lng: -77.49, State: "active", Nodes: []client.RegionNode{
+		{Name: "c", Addrs: []string{"192.0.2.9"}}, {Name: "d", Addrs: []string{"no address", "::ffff:192.0.2.9"}},
+	}},
 }
 
 func TestRouteExports(t *testing.T) {
 	for name, want := range map[string][]string{
-		"gdnsd": {"eu-west => [ 53.3500, -6.2600 ]", "eu-west => { addrs_v4 => [ 192.0.2.1, 192.0.2.2 ], addrs_v6 => [ 2001:db8::1 ] }", "us-east => { addrs_v4 => [ 192.0.2.9 ] }",
+		"gdnsd": {"eu-west => [ 53.3500, -6.2600 ]",
+			"eu-west => { addrs_v4 => [ 192.0.2.1, 192.0.2.2 ], addrs_v6 => [ 2001:db8::1 ] }",
+			"us-east => { addrs_v4 => [ 192.0.2.9 ] }",
 			"{ plugin => tcp_connect, port => 8443,", "stores.example.org. 30 DYNA geoip!shortline"},
-		"powerdns": {`stores.example.org. 30 IN LUA A "ifportup(8443, {'192.0.2.1', '192.0.2.2', '192.0.2.9'}, {selector='pickclosest', backupSelector='pickclosest'})"`, "LUA AAAA", "'2001:db8::1'"},
-		"route53":  {`"SetIdentifier": "us-east"`, `"Latitude": "39.04"`, `"Longitude": "-77.49"`, `"Value": "2001:db8::1"`},
+		"powerdns": {`stores.example.org. 30 IN LUA A "ifportup(8443, {'192.0.2.1', '192.0.2.2', '192.0.2.9'}, ` +
+			`{selector='pickclosest', backupSelector='pickclosest'})"`, "LUA AAAA", "'2001:db8::1'"},
+		"route53": {`"SetIdentifier": "us-east"`, `"Latitude": "39.04"`, `"Longitude": "-77.49"`,
+			`"Value": "2001:db8::1"`},
 	} {
 		got := exported(t, name, exportedRegions)
 		for _, w := range want {
@@ -34,7 +43,8 @@ func TestRouteExports(t *testing.T) {
 	}
 	plain := exportedRegions[0]
 	plain.URL = "http://eu.example"
-	if got := exported(t, "gdnsd", []client.RegionInfo{plain}); !strings.Contains(got, "{ plugin => http_status, url_path => /healthz, vhost => stores.example.org, port => 80,") {
+	if got := exported(t, "gdnsd", []client.RegionInfo{plain}); !strings.Contains(got,
+		"{ plugin => http_status, url_path => /healthz, vhost => stores.example.org, port => 80,") {
 		t.Errorf("where clients speak HTTP gdnsd does not ask for the health:\n%s", got)
 	}
 }
@@ -75,7 +85,8 @@ func TestRoute53Batch(t *testing.T) {
 	for _, c := range batch.Changes {
 		r := c.ResourceRecordSet
 		sets = append(sets, r.SetIdentifier+" "+r.Type)
-		if at := r.GeoProximityLocation.Coordinates; c.Action != "UPSERT" || r.Name != "stores.example.org." || r.TTL != 30 || len(r.ResourceRecords) == 0 ||
+		if at := r.GeoProximityLocation.Coordinates; c.Action != "UPSERT" || r.Name != "stores.example.org." ||
+			r.TTL != 30 || len(r.ResourceRecords) == 0 ||
 			!degrees.MatchString(at.Latitude) || !degrees.MatchString(at.Longitude) {
 			t.Errorf("the change %+v", c)
 		}
@@ -90,9 +101,12 @@ func TestRouteCommands(t *testing.T) {
 	api.answer = func(w http.ResponseWriter, r *http.Request, _ []byte) bool {
 		switch r.URL.Path {
 		case "/admin/v1/route":
-			reply(w, 200, `{"regions":[{"name":"eu-west","distance_m":464000,"health":"healthy","state":"active","url":"https://eu.example","why":"nearest"}],"client":{"lat":51.5,"lng":-0.1,"source":"query"},"explanation":"eu-west is the nearest"}`)
+			reply(w, 200, `{"regions":[{"name":"eu-west","distance_m":464000,"health":"healthy","state":"active",`+
+				`"url":"https://eu.example","why":"nearest"}],"client":{"lat":51.5,"lng":-0.1,"source":"query"},`+
+				`"explanation":"eu-west is the nearest"}`)
 		case "/v1/regions":
-			reply(w, 200, `{"regions":[{"name":"eu-west","role":"primary","state":"active","nodes":[{"addrs":["192.0.2.1"]}]},{"name":"us-east","role":"standby","state":"drained","nodes":[{"addrs":["192.0.2.9"]}]},
+			reply(w, 200,
+				`{"regions":[{"name":"eu-west","role":"primary","state":"active","nodes":[{"addrs":["192.0.2.1"]}]},{"name":"us-east","role":"standby","state":"drained","nodes":[{"addrs":["192.0.2.9"]}]},
 				{"name":"tie","role":"witness","state":"active","nodes":[{"addrs":["192.0.2.17"]}]},{"name":"ap-south","role":"standby","state":"active","nodes":[{}]}]}`)
 		default:
 			return false

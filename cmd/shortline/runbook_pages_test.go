@@ -18,29 +18,44 @@ import (
 // pages are all pages of docs/operations, in the order in which they are run over one planet.
 var pages = []page{
 	{name: "README"},
-	{name: "alerts", long: true, before: func(w *world) { w.moveTo("eu-west") }, after: map[int]func(*world){1: (*world).well}},
+	{name: "alerts", long: true, before: func(w *world) {
+		w.moveTo("eu-west")
+	}, after: map[int]func(*world){1: (*world).well}},
 	{name: "managed", none: "it has no commands; what it says of a server is tested in replication/postgres"},
 	{name: "nodes", none: "TestPagesStartNodes runs the commands that start nodes"},
 	{name: "restore", none: "TestPlanetRestoresABackupOfAnOlderEpoch runs its commands"},
 	{name: "proxies", shell: `shortline() { settings "$@"; }`}, // TestProxies runs its configurations
 	{name: "postgres-major", none: "TestMajorOfOneRegion and TestMajorOfSeveralRegions run its commands"},
 	{name: "sizing"},
-	{name: "slo", shell: "mkdir -p etc/prometheus", cannot: map[string]string{"promtool": "make lint runs it over the same files"}},
+	{name: "slo", shell: "mkdir -p etc/prometheus",
+		cannot: map[string]string{"promtool": "make lint runs it over the same files"}},
 	{name: "install", shell: "printf 'listen: 127.0.0.1:0\nadmin-listen: 127.0.0.1:0\n' >serve.yaml"},
 	{name: "exec-driver",
-		shell: "export SHORTLINE_CA_DIR=somebody; shortline ca init; shortline ca issue eu-west/node-1 --out tls; systemctl() { :; } # whose database is not ours"},
+		shell: "export SHORTLINE_CA_DIR=somebody; shortline ca init; shortline ca issue eu-west/node-1 --out tls; " +
+			"systemctl() { :; } # whose database is not ours"},
 	{name: "routing", shell: "mkdir -p etc/gdnsd/zones etc/powerdns/pdns.d", cannot: map[string]string{
-		"gdnsd": "it is not installed", "gdnsdctl": "it is not installed", "pdnsutil": "it is not installed", "aws": "it needs an account"}},
-	{name: "keys", after: map[int]func(*world){1: (*world).takeCertificates, 2: (*world).takeCertificates, 4: (*world).takeCertificates},
-		shell:  "ID=$(shortline keys create --name old --scope queue:write | cut -d_ -f2)",
-		cannot: map[string]string{"psql": "it asks at a terminal; TestPlanetChangesTheReplicationPassword does the same"}},
-	{name: "lost-writes", before: (*world).loseWrites, shell: "unset SHORTLINE_DEPLOYMENT; FILE=$HOME/lost.ndjson; NODE=$(cat $HOME/node); cp $HOME/ca/ca.pem $HOME/ca/node.pem $HOME/ca/node.key ."},
-	{name: "regions", long: true, at: []string{"us-east", "us-east", "us-east", "us-east", "us-east", "eu-west", "us-east"},
+		"gdnsd": "it is not installed", "gdnsdctl": "it is not installed", "pdnsutil": "it is not installed",
+		"aws": "it needs an account"}},
+	{name: "keys", after: map[int]func(*world){
+		1: (*world).takeCertificates, 2: (*world).takeCertificates, 4: (*world).takeCertificates,
+	},
+		shell: "ID=$(shortline keys create --name old --scope queue:write | cut -d_ -f2)",
+		cannot: map[string]string{
+			"psql": "it asks at a terminal; TestPlanetChangesTheReplicationPassword does the same",
+		}},
+	{name: "lost-writes", before: (*world).loseWrites, shell: "unset SHORTLINE_DEPLOYMENT; FILE=$HOME/lost.ndjson; " +
+		"NODE=$(cat $HOME/node); cp $HOME/ca/ca.pem $HOME/ca/node.pem $HOME/ca/node.key ."},
+	{name: "regions", long: true,
+		at:     []string{"us-east", "us-east", "us-east", "us-east", "us-east", "eu-west", "us-east"},
 		before: func(w *world) { w.moveTo("ap-southeast") }, after: map[int]func(*world){4: (*world).well},
 		shell: "export SHORTLINE_CA_DIR=new; : >roles.sql"},
-	{name: "upgrade", long: true, at: []string{"eu-west us-east ap-southeast", "us-east ap-southeast", "us-east", "eu-west"},
-		before: func(w *world) { w.moveTo("eu-west") }, after: map[int]func(*world){1: (*world).well, 2: (*world).well}},
-	{name: "failover", long: true, at: []string{"us-east", "us-east", "us-east", "us-east", "us-east", "eu-west", "us-east"},
+	{name: "upgrade", long: true,
+		at: []string{"eu-west us-east ap-southeast", "us-east ap-southeast", "us-east", "eu-west"},
+		before: func(w *world) {
+			w.moveTo("eu-west")
+		}, after: map[int]func(*world){1: (*world).well, 2: (*world).well}},
+	{name: "failover", long: true,
+		at: []string{"us-east", "us-east", "us-east", "us-east", "us-east", "eu-west", "us-east"},
 		before: func(w *world) {
 			w.moveTo("us-east")
 			w.dies("us-east")
@@ -64,7 +79,10 @@ var pages = []page{
 				w.eventually("both standbys confirm writes", func() bool { return len(w.syncSet()) == 2 })
 				w.Region("us-east").Postgres.Kill()
 				w.Region("ap-southeast").Postgres.Kill()
-				w.eventually("nobody can write", func() bool { c, err := w.cluster(); return err == nil && c.Stopped != nil })
+				w.eventually("nobody can write", func() bool {
+					c, err := w.cluster()
+					return err == nil && c.Stopped != nil
+				})
 			},
 			8: func(w *world) {
 				w.eventually("writes go on", func() bool { return w.writes() == nil })
@@ -102,7 +120,9 @@ func (w *world) takeCertificates() {
 	w.Helper()
 	dir, _ := w.machine("ap-southeast")
 	for _, r := range w.Regions() {
-		for _, part := range []struct{ issued, name, admin string }{{"node-1", r.Nodes[0].Name(), r.Nodes[0].Admin()}, {"db", string(r.ID) + "-db", r.Postgres.Admin()}} {
+		for _, part := range []struct{ issued, name, admin string }{
+			{"node-1", r.Nodes[0].Name(), r.Nodes[0].Admin()}, {"db", string(r.ID) + "-db", r.Postgres.Admin()},
+		} {
 			from, to := filepath.Join(dir, "tls", string(r.ID)+"-"+part.issued), filepath.Join(w.Dir(), "ca", part.name)
 			for _, kind := range []string{".key", ".pem"} {
 				text, err := os.ReadFile(from + kind)
@@ -112,7 +132,8 @@ func (w *world) takeCertificates() {
 			cert, err := firstCertificate(to + ".pem")
 			w.check(err)
 			w.eventually(part.name+" has the new certificate", func() bool {
-				return w.tells(part.admin, `shortline_certificate_expiry_timestamp_seconds{use="cluster"}`) == float64(cert.NotAfter.Unix())
+				return w.tells(part.admin,
+					`shortline_certificate_expiry_timestamp_seconds{use="cluster"}`) == float64(cert.NotAfter.Unix())
 			})
 		}
 	}
@@ -125,7 +146,12 @@ func (w *world) loseWrites() {
 	var text strings.Builder
 	for _, line := range []any{
 		agent.LostHeader{Format: agent.LostFormat, Region: "us-east", Epoch: 1, Written: at},
-		agent.LostTransaction{XID: 739, Epoch: 1, At: at, Changes: []agent.LostChange{{Kind: "queue", ID: string(w.stores[1]), Rev: 1, Length: &seven, ObservedAt: &at}}},
+		agent.LostTransaction{
+			XID: 739, Epoch: 1, At: at,
+			Changes: []agent.LostChange{
+				{Kind: "queue", ID: string(w.stores[1]), Rev: 1, Length: &seven, ObservedAt: &at},
+			},
+		},
 		agent.LostEnd{End: true, Transactions: 1, Changes: 1},
 	} {
 		w.check(json.NewEncoder(&text).Encode(line))
@@ -141,7 +167,8 @@ func (w *world) loseWrites() {
 func (w *world) writes() error {
 	for _, n := range w.Nodes() {
 		one := 1
-		if _, err := w.client(n, nil).SetQueue(w.deadline(), shortline.QueueUpdate{ID: w.stores[0], Length: &one}, client.WriteOptions{}); err != nil {
+		if _, err := w.client(n, nil).SetQueue(w.deadline(), shortline.QueueUpdate{ID: w.stores[0], Length: &one},
+			client.WriteOptions{}); err != nil {
 			return fmt.Errorf("%s: %w", n.Name(), err)
 		}
 	}

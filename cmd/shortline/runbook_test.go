@@ -61,7 +61,9 @@ func blocksOf(text string) (all []block, err error) {
 		switch {
 		case fence && !open:
 			if word == "" && language != "sh" {
-				return nil, fmt.Errorf("line %d: a block without a language is the output of the commands above it, and there are none", i+1)
+				return nil,
+					fmt.Errorf("line %d: a block without a language is the output of the commands above it, "+
+						"and there are none", i+1)
 			}
 			language, open, begun = word, true, i+1
 			body.Reset()
@@ -109,7 +111,8 @@ next:
 
 func TestShows(t *testing.T) {
 	const output = "REGION   ROLE  LAG\nus-east  primary  12 KiB\nsl_abc_def\n"
-	for want, ok := range map[string]bool{"REGION ROLE   LAG\nxx": true, "us-east primary 1.5 KiB": true, "us-east … KiB": true, "sl_…": true, "REGION LAG": false, "ap-southeast standby": false} {
+	for want, ok := range map[string]bool{"REGION ROLE   LAG\nxx": true, "us-east primary 1.5 KiB": true,
+		"us-east … KiB": true, "sl_…": true, "REGION LAG": false, "ap-southeast standby": false} {
 		if shows(output, want) != ok {
 			t.Errorf("%q: %v", want, !ok)
 		}
@@ -174,7 +177,8 @@ func (w *world) run(p page) {
 		}
 		for id := range strings.FieldsSeq(at) {
 			machine, names := w.machine(regions.ID(id))
-			script += fmt.Sprintf("R=%s SHORTLINE_CONFIRM=%[1]s\ncd %s\necho '\x01%d'\ntell begin %[3]d\n%s\ntell end %[3]d\n", id, machine, i+1, names.Replace(b.text))
+			script += fmt.Sprintf("R=%s SHORTLINE_CONFIRM=%[1]s\ncd %s\necho '\x01%d'\ntell begin %[3]d\n%s\n"+
+				"tell end %[3]d\n", id, machine, i+1, names.Replace(b.text))
 		}
 	}
 	out := w.play(p, script)
@@ -199,8 +203,10 @@ func (w *world) machine(id regions.ID) (string, *strings.Replacer) {
 	w.check(os.MkdirAll(filepath.Join(dir, "etc", "shortline"), 0o700))
 	root, err := filepath.Abs("../..")
 	w.check(err)
-	return dir, strings.NewReplacer("…", "0123456789abcdef", "/usr/share/doc/shortline/examples", root+"/deploy/debian", "deploy/", root+"/deploy/",
-		"/var/lib/shortline-db", filepath.Dir(r.Postgres.Data()), "/var/lib/shortline", nodeFolder(w, r), "/etc/", dir+"/etc/")
+	return dir, strings.NewReplacer("…", "0123456789abcdef", "/usr/share/doc/shortline/examples", root+"/deploy/debian",
+		"deploy/", root+"/deploy/",
+		"/var/lib/shortline-db", filepath.Dir(r.Postgres.Data()), "/var/lib/shortline", nodeFolder(w, r),
+		"/etc/", dir+"/etc/")
 }
 
 // play runs a script and does what it asks for. It returns what the commands printed.
@@ -214,7 +220,8 @@ func (w *world) play(p page, script string) string {
 	out := new(safeBuffer)
 	cmd := exec.CommandContext(w.Context(), "sh", "-c", script)
 	cmd.Stdout, cmd.Stderr, cmd.ExtraFiles = out, out, []*os.File{ask, answer}
-	cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "HOME=" + w.Dir(), "PROGRAM=" + testProgram(w.T), "SHORTLINE_TEST_MAIN=1", "SHORTLINE_KEY=" + w.AdminKey(),
+	cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "HOME=" + w.Dir(), "PROGRAM=" + testProgram(w.T),
+		"SHORTLINE_TEST_MAIN=1", "SHORTLINE_KEY=" + w.AdminKey(),
 		"SHORTLINE_CLUSTER_KEY=" + w.ClusterKey(), "SHORTLINE_DEPLOYMENT=planet",
 		"SHORTLINE_CA_DIR=" + filepath.Join(w.Dir(), "ca"), "SHORTLINE_YES=true"}
 	defer func() {

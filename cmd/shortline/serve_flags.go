@@ -28,8 +28,9 @@ func storeFlags(f *pflag.FlagSet, c *node.Config) {
 	f.Var((*node.Size)(&c.Edge.DetailsBytes), "details-cache", "memory for names and addresses, at least 32MiB")
 	f.DurationVar(&c.FeedRetention, "feed-retention", time.Hour, "how long changes are kept for readers that fell "+
 		"behind; at least 1h")
-	f.StringSliceVar(&r.Addrs, "redis", nil, "`addresses` of a Redis, or of some nodes of a Redis Cluster, that caches store details "+
-		"for the region")
+	f.StringSliceVar(&r.Addrs, "redis", nil,
+		"`addresses` of a Redis, or of some nodes of a Redis Cluster, that caches store details "+
+			"for the region")
 	f.StringVar(&r.User, "redis-user", "", "`name` to log in to Redis with; default: its default user")
 	f.StringVar(&r.Password, "redis-password", "", "`password` of Redis; better set as SHORTLINE_REDIS_PASSWORD")
 	f.BoolVar(&r.TLS, "redis-tls", false, "speak TLS to Redis; its certificates must be of the addresses that it "+

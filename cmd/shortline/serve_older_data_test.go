@@ -71,7 +71,8 @@ func opensDataOf(t *testing.T, old string, args ...string) {
 	p.object(404, "GET", deleted, "")
 	reports := func(want int, key map[string]any, id string) {
 		t.Helper()
-		p.object(want, "POST", "/v1/stores/"+id+"/queue", `{"delta":1}`, "Authorization", fmt.Sprint("Bearer ", key["key"]))
+		p.object(want, "POST", "/v1/stores/"+id+"/queue", `{"delta":1}`, "Authorization",
+			fmt.Sprint("Bearer ", key["key"]))
 	}
 	reports(200, till, "s2")
 	reports(403, till, "s3")

@@ -31,10 +31,12 @@ func TestServeBesideARelease(t *testing.T) {
 	hereData, data := filepath.Join(t.TempDir(), "data"), filepath.Join(t.TempDir(), "data")
 	here := startProgram(t, old, hereData, "--region", "here", "--cluster-listen", cluster)
 	here.stores(8)
-	if err := errors.Join(os.Mkdir(data, 0o700), os.WriteFile(filepath.Join(data, node.AdminKeyFile), []byte(here.key+"\n"), 0o600)); err != nil {
+	if err := errors.Join(os.Mkdir(data, 0o700),
+		os.WriteFile(filepath.Join(data, node.AdminKeyFile), []byte(here.key+"\n"), 0o600)); err != nil {
 		t.Fatal(err)
 	}
-	there := startProgram(t, old, data, "--region", "there", "--postgres-replica", standby.DSN("shortline", "shortline"), "--forward-to", cluster)
+	there := startProgram(t, old, data, "--region", "there", "--postgres-replica",
+		standby.DSN("shortline", "shortline"), "--forward-to", cluster)
 	for i := range 4 {
 		here.report(fmt.Sprint("s", i), `{"length":5}`)
 	}
@@ -55,18 +57,24 @@ func TestServeBesideARelease(t *testing.T) {
 	of := func(u shortline.QueueUpdate) replication.Item { return replication.Item{Queue: &u} }
 	until := time.Now().Add(time.Hour)
 	for i := range 20 { // among reports that the old ones take
-		commit(of(shortline.QueueUpdate{ID: "s0", WaitS: new(60 * (i + 1))}), of(shortline.QueueUpdate{ID: "s1", ClosedUntil: &until}))
+		commit(of(shortline.QueueUpdate{ID: "s0", WaitS: new(60 * (i + 1))}),
+			of(shortline.QueueUpdate{ID: "s1", ClosedUntil: &until}))
 		here.report("s1", fmt.Sprintf(`{"length":%d}`, i))
-		commit(of(shortline.QueueUpdate{ID: "s2", Withdraw: true}), of(shortline.QueueUpdate{ID: "s4", ClosedUntil: &until}))
+		commit(of(shortline.QueueUpdate{ID: "s2", Withdraw: true}),
+			of(shortline.QueueUpdate{ID: "s4", ClosedUntil: &until}))
 		there.report("s3", `{"delta":1}`)
-		commit(replication.Item{Usual: &shortline.UsualUpdate{ID: "s3", Usual: []byte("usual"), At: until.Add(time.Duration(i))}})
+		commit(replication.Item{
+			Usual: &shortline.UsualUpdate{ID: "s3", Usual: []byte("usual"), At: until.Add(time.Duration(i))},
+		})
 	}
 	commit(of(shortline.QueueUpdate{ID: "s5", ClosedUntil: &until}))
 	here.do("DELETE", "/v1/stores/s5", "", "") // by a node that leaves the notes
 	token := commit(replication.Item{Put: &shortline.Store{ID: "s5", Name: "Store 5 again", Lat: 52, Lng: 13.4}})
 
 	for _, p := range []*process{here, there} {
-		for id, want := range map[string]string{"s0": "20", "s1": "19", "s2": fmt.Sprint(shortline.Withdrawn), "s3": "25", "s4": "null", "s5": "null"} {
+		for id, want := range map[string]string{
+			"s0": "20", "s1": "19", "s2": fmt.Sprint(shortline.Withdrawn), "s3": "25", "s4": "null", "s5": "null",
+		} {
 			status, body, _ := p.ask("GET", "/v1/stores/"+id+"/queue", "", token.String())
 			var q struct{ Length json.RawMessage }
 			if err := json.Unmarshal([]byte(body), &q); err != nil || status != 200 || string(q.Length) != want {
@@ -80,16 +88,19 @@ func TestServeBesideARelease(t *testing.T) {
 	}
 	for _, row := range rows {
 		n := row.Notes
-		if n == nil || n.ClosedUntil.IsZero() != (row.Store.ID != "s1") || (string(n.Usual) == "usual") != (row.Store.ID == "s3") {
+		if n == nil || n.ClosedUntil.IsZero() != (row.Store.ID != "s1") ||
+			(string(n.Usual) == "usual") != (row.Store.ID == "s3") {
 			t.Errorf("the notes of %s are %+v", row.Store.ID, n)
 		}
 	}
 
 	// A newer node of another region: the old primary takes its reports, and the rest not yet.
-	third := startBeside(t, here, "--region", "third", "--postgres-replica", standby.DSN("shortline", "shortline"), "--forward-to", cluster)
+	third := startBeside(t, here, "--region", "third", "--postgres-replica", standby.DSN("shortline", "shortline"),
+		"--forward-to", cluster)
 	third.report("s3", `{"delta":1}`)
 	for _, body := range []string{`{"wait_s":60}`, `{"length":null}`, `{"closed_until":"today"}`} {
-		if status, answer, _ := third.ask("POST", "/v1/stores/s3/queue", body, ""); status != 503 || !strings.Contains(answer, "othing was written") {
+		if status, answer, _ := third.ask("POST", "/v1/stores/s3/queue", body, ""); status != 503 ||
+			!strings.Contains(answer, "othing was written") {
 			t.Errorf("%s through an old primary: %d %s", body, status, answer)
 		}
 	}
@@ -108,11 +119,13 @@ func TestServeBesideARelease(t *testing.T) {
 	here.stop()
 	upgraded := start(t, hereData, "--region", "here", "--cluster-listen", cluster)
 	wrote := there.report("s3", `{"length":31}`)
-	if status, body, _ := upgraded.ask("GET", "/v1/stores/s3/queue", "", wrote); status != 200 || !strings.Contains(body, `"length":31`) {
+	if status, body, _ := upgraded.ask("GET", "/v1/stores/s3/queue", "", wrote); status != 200 ||
+		!strings.Contains(body, `"length":31`) {
 		t.Errorf("a report through an old node makes %d %s", status, body)
 	}
 	wrote = third.report("s4", `{"wait_s":600}`)
-	if status, body, _ := there.ask("GET", "/v1/stores/s4/queue", "", wrote); status != 200 || !strings.Contains(body, `"length":10`) {
+	if status, body, _ := there.ask("GET", "/v1/stores/s4/queue", "", wrote); status != 200 ||
+		!strings.Contains(body, `"length":10`) {
 		t.Errorf("an old node takes a reported wait for %d %s", status, body)
 	}
 	conditional(412, "If-Match")

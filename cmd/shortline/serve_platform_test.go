@@ -23,7 +23,8 @@ import (
 func beginServe(t *testing.T, data, listen string, args ...string) *process {
 	t.Helper()
 	p := &process{t: t, api: "http://" + listen, stderr: new(safeBuffer), exited: make(chan error, 1)}
-	p.cmd = command(t, append([]string{"serve", "--data", data, "--listen", listen, "--admin-listen", "127.0.0.1:0"}, args...)...)
+	p.cmd = command(t,
+		append([]string{"serve", "--data", data, "--listen", listen, "--admin-listen", "127.0.0.1:0"}, args...)...)
 	p.cmd.Stderr = p.stderr
 	noError(t, p.cmd.Start())
 	go func() {
@@ -71,7 +72,8 @@ func TestHangupWhileStarting(t *testing.T) {
 	silent, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)}) // a database that does not answer
 	noError(t, err)
 	defer func() { _ = silent.Close() }()
-	p := beginServe(t, t.TempDir(), "127.0.0.1:0", "--postgres", "postgres://shortline@"+silent.Addr().String()+"/shortline")
+	p := beginServe(t, t.TempDir(), "127.0.0.1:0", "--postgres",
+		"postgres://shortline@"+silent.Addr().String()+"/shortline")
 	noError(t, silent.SetDeadline(time.Now().Add(2*time.Minute)))
 	conn, err := silent.Accept()
 	noError(t, err)
@@ -81,7 +83,9 @@ func TestHangupWhileStarting(t *testing.T) {
 
 func TestCollectorWithAPath(t *testing.T) {
 	var asked atomic.Pointer[string]
-	collector := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { asked.Store(&r.URL.Path) }))
+	collector := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		asked.Store(&r.URL.Path)
+	}))
 	defer collector.Close()
 	t.Setenv(otlpEndpointEnv, collector.URL+"/otlp/")
 	t.Setenv("OTEL_BSP_SCHEDULE_DELAY", "10")

@@ -24,7 +24,8 @@ func startDatabase(t *testing.T) (primary, standby *planet.Postgres) {
 	planet.Need(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
-	primary, err := planet.StartPostgres(ctx, planet.PostgresConfig{Name: "primary", NoFsync: true, Roles: []string{"shortline"}})
+	primary, err := planet.StartPostgres(ctx,
+		planet.PostgresConfig{Name: "primary", NoFsync: true, Roles: []string{"shortline"}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -111,8 +112,10 @@ func TestServeOnPostgres(t *testing.T) {
 	cluster := freeAddr(t)
 	here := start(t, filepath.Join(t.TempDir(), "data"), "--region", "here", "--cluster-listen", cluster)
 	admin := freeAddr(t)
-	there := startBeside(t, here, "--region", "there", "--admin-listen", admin, "--postgres-replica", standby.DSN("shortline", "shortline"),
-		"--forward-to", cluster, "--redis", redis.TLSAddrs()[0], "--redis-tls", "--redis-tls-ca", trusted.CA, "--redis-tls-cert", trusted.Cert, "--redis-tls-key", trusted.Key)
+	there := startBeside(t, here, "--region", "there", "--admin-listen", admin,
+		"--postgres-replica", standby.DSN("shortline", "shortline"),
+		"--forward-to", cluster, "--redis", redis.TLSAddrs()[0], "--redis-tls", "--redis-tls-ca", trusted.CA,
+		"--redis-tls-cert", trusted.Cert, "--redis-tls-key", trusted.Key)
 	there.stores(20) // through the primary region
 
 	var token string
@@ -137,7 +140,8 @@ func TestServeOnPostgres(t *testing.T) {
 
 	const nearby = "/v1/nearby?lat=52&lng=13.4&radius=50km&limit=100"
 	for _, p := range []*process{here, there} {
-		if status, body, _ := p.ask("GET", nearby, "", ""); status != 200 || strings.Count(body, `"name":"Store `) < 19 {
+		if status, body, _ := p.ask("GET", nearby, "", ""); status != 200 ||
+			strings.Count(body, `"name":"Store `) < 19 {
 			t.Errorf("nearby answers %d %s", status, body)
 		}
 	}
@@ -192,7 +196,8 @@ func TestServeOnPostgres(t *testing.T) {
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	if status, body, _ := there.ask("POST", "/v1/stores/s3/queue", `{"length":76}`, ""); status != 503 && status != 504 {
+	if status, body, _ := there.ask("POST", "/v1/stores/s3/queue", `{"length":76}`, ""); status != 503 &&
+		status != 504 {
 		t.Errorf("a write without a database is answered with %d %s", status, body)
 	}
 	if err := primary.Restart(ctx); err != nil {
@@ -234,7 +239,8 @@ func TestServeStartsWithoutItsDatabase(t *testing.T) {
 	first.stop() // saves
 	primary.Kill()
 	p := start(t, data, "--write-hold", "60s")
-	if status, body, _ := p.ask("GET", "/v1/nearby?lat=52&lng=13.4&radius=50km&limit=100", "", ""); status != 200 || strings.Count(body, `"distance_m"`) < 19 {
+	if status, body, _ := p.ask("GET", "/v1/nearby?lat=52&lng=13.4&radius=50km&limit=100", "", ""); status != 200 ||
+		strings.Count(body, `"distance_m"`) < 19 {
 		t.Errorf("from the local snapshot nearby answers %d %s", status, body)
 	}
 	held := make(chan string, 1)
@@ -260,16 +266,21 @@ func TestServeRefusesABadDatabase(t *testing.T) {
 		args  []string
 		words string
 	}{
-		"wrong password":      {[]string{"--postgres", strings.Replace(dsn, ":"+primary.Password()+"@", ":wrong-password@", 1)}, "password"},
+		"wrong password": {[]string{
+			"--postgres", strings.Replace(dsn, ":"+primary.Password()+"@", ":wrong-password@", 1),
+		}, "password"},
 		"no DSN":              {[]string{"--postgres", "localhost:5432/x"}, "postgres://"},
 		"a standby":           {[]string{"--postgres", standby.DSN("shortline", "shortline")}, "standby"},
 		"replica without one": {[]string{"--postgres-replica", dsn}, "--postgres"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			cmd := command(t, append([]string{"serve", "--data", filepath.Join(t.TempDir(), "data"), "--listen", "127.0.0.1:0", "--admin-listen", "127.0.0.1:0"}, c.args...)...)
+			cmd := command(t,
+				append([]string{"serve", "--data", filepath.Join(t.TempDir(), "data"), "--listen", "127.0.0.1:0",
+					"--admin-listen", "127.0.0.1:0"}, c.args...)...)
 			out, err := cmd.CombinedOutput()
 			text := strings.TrimSpace(string(out))
-			if err == nil || !strings.Contains(text, c.words) || strings.Contains(text, "wrong-password") || strings.Contains(text, primary.Password()) {
+			if err == nil || !strings.Contains(text, c.words) || strings.Contains(text, "wrong-password") ||
+				strings.Contains(text, primary.Password()) {
 				t.Errorf("%v:\n%s\nwant a failure with %q in it and no password", err, text, c.words)
 			}
 		})
@@ -289,8 +300,10 @@ func TestServeSaysWhatItsDatabaseLacks(t *testing.T) {
 	voter := freeAddr(t)
 	const password = "another-password"
 	dsn := strings.Replace(primary.DSN("shortline", "shortline"), ":"+primary.Password()+"@", ":"+password+"@", 1)
-	cmd := command(t, "serve", "--data", filepath.Join(t.TempDir(), "data"), "--listen", "127.0.0.1:0", "--admin-listen", "127.0.0.1:0", "--cluster-listen", "127.0.0.1:0",
-		"--control-listen", voter, "--control-voters", "local="+voter, "--cluster-key", "a secret of the test's own", "--postgres", dsn, "--log-level", "debug")
+	cmd := command(t, "serve", "--data", filepath.Join(t.TempDir(), "data"), "--listen", "127.0.0.1:0",
+		"--admin-listen", "127.0.0.1:0", "--cluster-listen", "127.0.0.1:0",
+		"--control-listen", voter, "--control-voters", "local="+voter, "--cluster-key", "a secret of the test's own",
+		"--postgres", dsn, "--log-level", "debug")
 	said := new(safeBuffer)
 	cmd.Stderr = said
 	if err := cmd.Start(); err != nil {
@@ -314,7 +327,10 @@ func TestServeSaysWhatItsDatabaseLacks(t *testing.T) {
 		}
 	}
 	faults := []string{"check the role and password", "ALTER ROLE shortline SET synchronous_commit = on"}
-	for i, next := range []string{"ALTER ROLE shortline SET synchronous_commit = local; ALTER ROLE shortline PASSWORD '" + password + "'", "ALTER ROLE shortline SET synchronous_commit = on"} {
+	for i, next := range []string{
+		"ALTER ROLE shortline SET synchronous_commit = local; ALTER ROLE shortline PASSWORD '" + password + "'",
+		"ALTER ROLE shortline SET synchronous_commit = on",
+	} {
 		wait("WARN", faults[i])
 		wait("DEBUG", faults[i]) // it was tried again
 		sql(next)

@@ -29,10 +29,11 @@ func TestRelayThroughAProxy(t *testing.T) {
 			able := startProgram(t, tt.answers, t.TempDir(), "--region", "eu-west", "--gossip-listen", gossip,
 				"--advertise-url", "http://"+front.Listener.Addr().String()+"/queues", "--trust-proxy", "127.0.0.1",
 				"--rate-limit-address", tt.rate)
-			front.Config.Handler = http.StripPrefix("/queues", &httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) {
-				r.Out.URL.Scheme, r.Out.URL.Host, _ = strings.Cut(able.api, "://")
-				r.Out.Header.Set("X-Forwarded-For", "192.0.2.1")
-			}})
+			front.Config.Handler = http.StripPrefix("/queues",
+				&httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) {
+					r.Out.URL.Scheme, r.Out.URL.Host, _ = strings.Cut(able.api, "://")
+					r.Out.Header.Set("X-Forwarded-For", "192.0.2.1")
+				}})
 			front.Start()
 			lame := startProgram(t, tt.asks, t.TempDir(), "--region", "us-east", "--gossip-listen", freeAddr(t),
 				"--join", gossip, "--postgres", primary.DSN("shortline", "shortline"))

@@ -71,7 +71,9 @@ func start(t *testing.T, data string, args ...string) *process {
 func startProgram(t *testing.T, program, data string, args ...string) *process {
 	t.Helper()
 	p := &process{t: t, stderr: new(safeBuffer), exited: make(chan error, 1)}
-	p.cmd = command(t, append([]string{"serve", "--data", data, "--listen", "127.0.0.1:0", "--admin-listen", "127.0.0.1:0"}, args...)...)
+	p.cmd = command(t,
+		append([]string{"serve", "--data", data, "--listen", "127.0.0.1:0", "--admin-listen", "127.0.0.1:0"},
+			args...)...)
 	if p.cmd.Path = program; program != os.Args[0] {
 		p.cmd.Args[0] = program
 	}
@@ -227,7 +229,8 @@ func TestServeRefusesWhatCannotWork(t *testing.T) {
 		t.Fatal(err)
 	}
 	foreign := t.TempDir()
-	if err := os.WriteFile(filepath.Join(foreign, "shortline.db"), bytes.Repeat([]byte("no database "), 1000), 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(foreign, "shortline.db"), bytes.Repeat([]byte("no database "), 1000),
+		0o600); err != nil {
 		t.Fatal(err)
 	}
 	badKey := t.TempDir()
@@ -242,12 +245,14 @@ func TestServeRefusesWhatCannotWork(t *testing.T) {
 		want string // a regular expression
 	}{
 		{"port in use", []string{"--listen", taken.Addr().String()}, 1, `address 127\.0\.0\.1:\d+ is in use.*--listen`},
-		{"admin port in use", []string{"--listen", "127.0.0.1:0", "--admin-listen", taken.Addr().String()}, 1, `is in use.*--admin-listen`},
+		{"admin port in use", []string{"--listen", "127.0.0.1:0", "--admin-listen", taken.Addr().String()}, 1,
+			`is in use.*--admin-listen`},
 		{"folder in use", append(free, "--data", inUse), 1, `in use by another shortline`},
 		{"folder is a file", append(free, "--data", file), 1, regexp.QuoteMeta(file)},
 		{"not a database", append(free, "--data", foreign), 1, `(?i)not .*database`},
 		{"key file is none", append(free, "--data", badKey), 1, `admin\.key holds something else`},
-		{"all faults at once", []string{"--listen", "nonsense", "--feed-retention", "1s", "--log-level", "loud", "--details-cache", "1MiB"}, 2, `(?s)nonsense.*1MiB.*1s.*loud`},
+		{"all faults at once", []string{"--listen", "nonsense", "--feed-retention", "1s", "--log-level", "loud",
+			"--details-cache", "1MiB"}, 2, `(?s)nonsense.*1MiB.*1s.*loud`},
 		{"size without sense", []string{"--details-cache", "much"}, 2, `256MiB`},
 		{"argument", []string{"now"}, 2, `now`},
 	} {
@@ -288,7 +293,8 @@ func TestAcknowledgedWritesSurviveKill(t *testing.T) {
 		var acknowledged atomic.Int64
 		var counts [writers]int // how many writes of each writer were answered
 		send := func(p *process, w int) int {
-			status, body := p.do("POST", fmt.Sprintf("/v1/stores/s%d/queue", w), "application/json", `{"delta":1}`, "Idempotency-Key", fmt.Sprintf("run-%d-%d", w, counts[w]))
+			status, body := p.do("POST", fmt.Sprintf("/v1/stores/s%d/queue", w), "application/json", `{"delta":1}`,
+				"Idempotency-Key", fmt.Sprintf("run-%d-%d", w, counts[w]))
 			if status != 0 && status != 200 && status != 503 {
 				t.Errorf("writer %d: %d %s", w, status, body)
 			}
@@ -311,7 +317,8 @@ func TestAcknowledgedWritesSurviveKill(t *testing.T) {
 		for w := range writers {
 			before := p.length(fmt.Sprintf("s%d", w))
 			if before < counts[w] || before > counts[w]+1 {
-				t.Errorf("run %d, store s%d: length %d after the restart, but %d writes were acknowledged and one was under way", run, w, before, counts[w])
+				t.Errorf("run %d, store s%d: length %d after the restart, but %d writes were acknowledged and one "+
+					"was under way", run, w, before, counts[w])
 			}
 			if status := send(p, w); status != 200 {
 				t.Fatalf("retry of writer %d: %d", w, status)
@@ -336,10 +343,13 @@ func TestImportRealStores(t *testing.T) {
 	}
 	p := start(t, filepath.Join(t.TempDir(), "data"))
 	defer p.stop()
-	for i, want := range []string{"imported 25599, unchanged 0, rejected 1 ", "imported 0, unchanged 25599, rejected 1 "} {
+	for i, want := range []string{
+		"imported 25599, unchanged 0, rejected 1 ", "imported 0, unchanged 25599, rejected 1 ",
+	} {
 		cmd := command(t, "import", path, "--server", p.api, "--key", p.key)
 		out, err := cmd.CombinedOutput()
-		if err != nil || !strings.Contains(string(out), want) || !strings.Contains(string(out), "line 8031 (store 19773-160973)") {
+		if err != nil || !strings.Contains(string(out), want) ||
+			!strings.Contains(string(out), "line 8031 (store 19773-160973)") {
 			t.Fatalf("import %d: %v\n%s", i+1, err, out)
 		}
 	}
@@ -365,8 +375,10 @@ func TestImportRealStores(t *testing.T) {
 			t.Fatalf("%d %s %v", status, body, err)
 		}
 		for i, got := range answer.Stores {
-			if want := haversine(lat, lng, stores[i].lat, stores[i].lng); got.ID != stores[i].id || math.Abs(got.DistanceM-want) > 0.001 {
-				t.Fatalf("around %g,%g place %d is %s at %.4f m, want %s at %.4f m", lat, lng, i, got.ID, got.DistanceM, stores[i].id, want)
+			if want := haversine(lat, lng, stores[i].lat, stores[i].lng); got.ID != stores[i].id ||
+				math.Abs(got.DistanceM-want) > 0.001 {
+				t.Fatalf("around %g,%g place %d is %s at %.4f m, want %s at %.4f m",
+					lat, lng, i, got.ID, got.DistanceM, stores[i].id, want)
 			}
 		}
 	}
@@ -449,7 +461,8 @@ func TestNodesFollowNoAddressOfClients(t *testing.T) {
 	defer lure.Close()
 	u := lure.URL + "/stores.csv"
 	store := func(id string) string {
-		return fmt.Sprintf(`{"id":%q,"name":%[2]q,"brand":%[2]q,"lat":1,"lng":2,"address":{"street":%[2]q,"city":%[2]q},"tags":[%[3]q],"phone":%[2]q}`, id, u, lure.URL)
+		return fmt.Sprintf(`{"id":%q,"name":%[2]q,"brand":%[2]q,"lat":1,"lng":2,"address":{"street":%[2]q,`+
+			`"city":%[2]q},"tags":[%[3]q],"phone":%[2]q}`, id, u, lure.URL)
 	}
 	more := fmt.Sprintf(`"url":%[1]q,"website":%[1]q,"image":%[1]q,"$ref":%[1]q,"@context":%[1]q`, u)
 	p := start(t, t.TempDir())
@@ -458,19 +471,25 @@ func TestNodesFollowNoAddressOfClients(t *testing.T) {
 		want                          string
 	}{
 		{"POST", "/v1/stores:import", "application/x-ndjson", store("a") + "\n" + store("b") + "\n", `"imported":2`},
-		{"POST", "/v1/stores:import", "text/csv", "id,name,lat,lng,brand,url,website,image\nc,=WEBSERVICE(\"\"" + u + "\"\"),1,2," + strings.Repeat(u+",", 3) + u + "\n", ""},
-		{"POST", "/v1/stores:import", "application/geo+json", `{"type":"FeatureCollection","crs":{"type":"link","properties":{"href":"` + u + `"}},"features":[{"type":"Feature",` + more +
-			`,"geometry":{"type":"Point","coordinates":[2,1]},"properties":{"id":"d","name":"` + u + `",` + more + `}}]}`, `"imported":1`},
+		{"POST", "/v1/stores:import", "text/csv", "id,name,lat,lng,brand,url,website,image\nc,=WEBSERVICE(\"\"" + u +
+			"\"\"),1,2," + strings.Repeat(u+",", 3) + u + "\n", ""},
+		{"POST", "/v1/stores:import", "application/geo+json",
+			`{"type":"FeatureCollection","crs":{"type":"link","properties":{"href":"` + u +
+				`"}},"features":[{"type":"Feature",` + more +
+				`,"geometry":{"type":"Point","coordinates":[2,1]},"properties":{"id":"d","name":"` + u + `",` + more +
+				`}}]}`, `"imported":1`},
 		{"POST", "/v1/stores:import", "text/csv", u, ""},
 		{"POST", "/v1/stores:import?url=" + u + "&source=" + u, "application/x-ndjson", store("e"), ""},
 		{"PUT", "/v1/stores/f", "application/json", store("f"), `"f"`},
-		{"PUT", "/v1/stores/g", "application/json", strings.Replace(store("g"), "{", `{"timezone":"`+u+`","hours":"`+u+`",`, 1), ""},
+		{"PUT", "/v1/stores/g", "application/json",
+			strings.Replace(store("g"), "{", `{"timezone":"`+u+`","hours":"`+u+`",`, 1), ""},
 		{"POST", "/v1/stores/a/queue", "application/json", `{"length":3,"callback":"` + u + `"}`, ""},
 		{"POST", "/v1/stores/a/queue", "application/json", `{"length":3}`, `"length":3`},
 		{"GET", "/v1/stores/a", "", "", u},
 		{"GET", "/v1/nearby?lat=1&lng=2", "", "", u},
 	} {
-		status, body := p.do(test.method, test.path, test.mediaType, test.body, "Referer", u, "Origin", lure.URL, "Forwarded", "host="+lure.Listener.Addr().String(),
+		status, body := p.do(test.method, test.path, test.mediaType, test.body, "Referer", u, "Origin", lure.URL,
+			"Forwarded", "host="+lure.Listener.Addr().String(),
 			"X-Forwarded-Host", lure.Listener.Addr().String(), "X-Original-URL", u, "Shortline-Relayed", u)
 		if status == 0 || status >= 500 || !strings.Contains(string(body), test.want) {
 			t.Errorf("%s %s %s: %d %s, want %s", test.method, test.path, test.body, status, body, test.want)

@@ -87,7 +87,9 @@ func (r *otlpReceiver) trace(request string) (of []receivedSpan) {
 
 // tree draws spans below each other, children in order of their beginning.
 func tree(spans []receivedSpan) string {
-	slices.SortStableFunc(spans, func(a, b receivedSpan) int { return int(int64(a.GetStartTimeUnixNano() - b.GetStartTimeUnixNano())) })
+	slices.SortStableFunc(spans, func(a, b receivedSpan) int {
+		return int(int64(a.GetStartTimeUnixNano() - b.GetStartTimeUnixNano()))
+	})
 	known := map[string]bool{}
 	for _, s := range spans {
 		known[string(s.GetSpanId())] = true
@@ -143,7 +145,8 @@ func (w *world) testTrace(r *otlpReceiver) {
 		w.Fatalf("the trace is\n%swant\n%s", got, want)
 	}
 	for _, s := range spans {
-		if s.GetName() == "POST /v1/stores/:id/queue" && (len(s.GetLinks()) != 1 || hex.EncodeToString(s.GetLinks()[0].GetTraceId()) != strangerTrace) {
+		if s.GetName() == "POST /v1/stores/:id/queue" &&
+			(len(s.GetLinks()) != 1 || hex.EncodeToString(s.GetLinks()[0].GetTraceId()) != strangerTrace) {
 			w.Errorf("the caller's trace is not linked to: %v", s.GetLinks())
 		}
 	}
@@ -155,7 +158,8 @@ const strangerTrace = "0af7651916cd43dd8448eb211c80319c"
 func (w *world) tracedWrite(request string, length int) {
 	w.Helper()
 	far := w.Region("ap-southeast").Nodes[0]
-	req, err := http.NewRequestWithContext(w.deadline(), http.MethodPost, far.API()+"/v1/stores/"+string(w.stores[2])+"/queue", strings.NewReader(fmt.Sprintf(`{"length": %d}`, length)))
+	req, err := http.NewRequestWithContext(w.deadline(), http.MethodPost,
+		far.API()+"/v1/stores/"+string(w.stores[2])+"/queue", strings.NewReader(fmt.Sprintf(`{"length": %d}`, length)))
 	w.check(err)
 	req.Header.Set("Authorization", "Bearer "+w.AdminKey())
 	req.Header.Set("Content-Type", "application/json")
@@ -175,7 +179,8 @@ func (w *world) testTracedBatch(r *otlpReceiver) {
 	var writers sync.WaitGroup
 	for i := range 40 {
 		writers.Go(func() {
-			_, err := w.client(near, new(client.Session)).SetQueue(w.Context(), shortline.QueueUpdate{ID: w.stores[3], Length: &i}, client.WriteOptions{})
+			_, err := w.client(near, new(client.Session)).SetQueue(w.Context(),
+				shortline.QueueUpdate{ID: w.stores[3], Length: &i}, client.WriteOptions{})
 			if err != nil {
 				w.Error(err)
 			}
@@ -192,7 +197,8 @@ func (w *world) testTracedBatch(r *otlpReceiver) {
 			member := commit.GetLinks()[0]
 			for _, s := range r.spans {
 				if string(s.GetSpanId()) == string(member.GetSpanId()) {
-					return s.GetName() == "write in a batch" && len(s.GetLinks()) == 1 && string(s.GetLinks()[0].GetSpanId()) == string(commit.GetSpanId())
+					return s.GetName() == "write in a batch" && len(s.GetLinks()) == 1 &&
+						string(s.GetLinks()[0].GetSpanId()) == string(commit.GetSpanId())
 				}
 			}
 		}

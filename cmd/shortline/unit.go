@@ -17,7 +17,9 @@ const unitFolder = "/etc/shortline"
 // unitFiles are the settings of a unit, in the order in which it reads them; unitData is what it sets itself.
 var (
 	unitFiles = map[string][]string{"serve": {"shortline.env", "secrets.env"}, "db": {"db.env", "db-secrets.env"}}
-	unitData  = map[string]string{"serve": "SHORTLINE_DATA=/var/lib/shortline", "db": "SHORTLINE_DB_DIR=/var/lib/shortline-db"}
+	unitData  = map[string]string{
+		"serve": "SHORTLINE_DATA=/var/lib/shortline", "db": "SHORTLINE_DB_DIR=/var/lib/shortline-db",
+	}
 )
 
 // readUnit has the settings come from where the command's unit has them, on a machine where there is one and where nothing else is given.
@@ -26,7 +28,9 @@ func (a *app) readUnit(s *subject, dir string) (found findings) {
 		return nil
 	}
 	given := false
-	eachFlag(newRootCommand(a), func(f *pflag.Flag) { given = given || a.getenv(envName(f.Name)) != "" && !isClientSetting(f.Name) })
+	eachFlag(newRootCommand(a), func(f *pflag.Flag) {
+		given = given || a.getenv(envName(f.Name)) != "" && !isClientSetting(f.Name)
+	})
 	if given {
 		return nil
 	}
@@ -39,7 +43,8 @@ func (a *app) readUnit(s *subject, dir string) (found findings) {
 			continue
 		}
 		if err != nil {
-			found.add("settings", warn, "run it as root, or as the service's user", "what the unit reads is not whole: %v", err)
+			found.add("settings", warn, "run it as root, or as the service's user",
+				"what the unit reads is not whole: %v", err)
 			continue
 		}
 		parseEnvFile(string(text), values)

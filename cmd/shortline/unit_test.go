@@ -11,9 +11,11 @@ import (
 func TestSettingsOfTheUnit(t *testing.T) {
 	dir := t.TempDir()
 	for name, text := range map[string]string{
-		"shortline.env": "# a comment\nSHORTLINE_LISTEN=:8080\nSHORTLINE_REGION=\"eu west\"\n; another\nSHORTLINE_LOG_FORMAT = json\n",
-		"secrets.env":   "SHORTLINE_CLUSTER_KEY='0123456789abcdef0123'\n",
-		"db.env":        "SHORTLINE_REGION=eu-west\nSHORTLINE_POSTGRES_LISTEN=127.0.0.1:5432\nSHORTLINE_DB_ALONE=true\nSHORTLINE_NO_SUCH=1\n",
+		"shortline.env": "# a comment\nSHORTLINE_LISTEN=:8080\nSHORTLINE_REGION=\"eu west\"\n; another\n" +
+			"SHORTLINE_LOG_FORMAT = json\n",
+		"secrets.env": "SHORTLINE_CLUSTER_KEY='0123456789abcdef0123'\n",
+		"db.env": "SHORTLINE_REGION=eu-west\nSHORTLINE_POSTGRES_LISTEN=127.0.0.1:5432\n" +
+			"SHORTLINE_DB_ALONE=true\nSHORTLINE_NO_SUCH=1\n",
 	} {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
 			t.Fatal(err)
@@ -30,7 +32,9 @@ func TestSettingsOfTheUnit(t *testing.T) {
 		{map[string]string{"SHORTLINE_REGION": "us-east"}, subject{name: "serve"}, ""},
 		{nil, subject{name: "serve", flags: []string{"--region", "us-east"}}, ""},
 	} {
-		a := &app{getenv: func(name string) string { return c.env[name] }, environ: func() []string { return nil }, units: dir}
+		a := &app{getenv: func(name string) string { return c.env[name] }, environ: func() []string {
+			return nil
+		}, units: dir}
 		found := c.s.read(a)
 		said := strings.Builder{}
 		for _, f := range found {

@@ -17,7 +17,8 @@ import (
 // noLive tells that the service has no live stream, or that something on the way to it does not let one through.
 func noLive(err error) bool {
 	var p *client.Problem
-	return errors.As(err, &p) && (p.Status == http.StatusNotFound || p.Status == http.StatusUpgradeRequired || p.Status == http.StatusNotImplemented)
+	return errors.As(err, &p) && (p.Status == http.StatusNotFound || p.Status == http.StatusUpgradeRequired ||
+		p.Status == http.StatusNotImplemented)
 }
 
 // explainWatch is the error of a watch; the end of its context is none.

@@ -29,7 +29,9 @@ func watching(t *testing.T, p *process, args ...string) (out, errs *safeBuffer, 
 	var stdout, stderr safeBuffer
 	done := make(chan error, 1)
 	go func() {
-		done <- run(ctx, args, func(k string) string { return map[string]string{"SHORTLINE_SERVER": p.api}[k] }, strings.NewReader(""), &stdout, &stderr)
+		done <- run(ctx, args, func(k string) string {
+			return map[string]string{"SHORTLINE_SERVER": p.api}[k]
+		}, strings.NewReader(""), &stdout, &stderr)
 	}()
 	return &stdout, &stderr, func() {
 		t.Helper()
@@ -73,7 +75,8 @@ func TestWatchLive(t *testing.T) {
 	}
 	report := func(id, length string) {
 		t.Helper()
-		if status, text := p.do("POST", "/v1/stores/"+id+"/queue", "application/json", `{"length":`+length+`}`); status != 200 {
+		if status, text := p.do("POST", "/v1/stores/"+id+"/queue",
+			"application/json", `{"length":`+length+`}`); status != 200 {
 			t.Fatalf("%d %s", status, text)
 		}
 	}
@@ -92,13 +95,15 @@ func TestWatchLive(t *testing.T) {
 	awaitText(t, text, "b: 7 in line")
 	env := map[string]string{"SHORTLINE_SERVER": p.api, "SHORTLINE_KEY": p.key}
 	for _, say := range []struct{ what, printed, json string }{
-		{"unknown", "a: not known, no report", `{"id":"a","length":null,"wait_s":null,"wait_low_s":null,"wait_high_s":null,"basis":null,"updated_at":null`},
+		{"unknown", "a: not known, no report", `{"id":"a","length":null,"wait_s":null,"wait_low_s":null,` +
+			`"wait_high_s":null,"basis":null,"updated_at":null`},
 		{"20m", "a: wait 20", `"reported_wait_s":1200`},
 		{"closed", "a: closed, opens ", `"open":false`},
 		{"open", "a: wait 20", `"open":null`},
 	} {
 		before := len(text.String())
-		if got := shell(t, env, "", "queue", "set", "a", say.what); got.code != 0 || !strings.HasPrefix(got.stdout, "a: ") {
+		if got := shell(t, env, "", "queue", "set", "a", say.what); got.code != 0 ||
+			!strings.HasPrefix(got.stdout, "a: ") {
 			t.Errorf("set a %s: %+v", say.what, got)
 		}
 		awaitText(t, text, say.printed)
@@ -110,10 +115,12 @@ func TestWatchLive(t *testing.T) {
 	end()
 	endLines()
 	endNear()
-	if got := shell(t, env, "", "queue", "watch", "a", "none"); got.code != 1 || !strings.Contains(got.stderr, "none: there is no such store") {
+	if got := shell(t, env, "", "queue", "watch", "a", "none"); got.code != 1 ||
+		!strings.Contains(got.stderr, "none: there is no such store") {
 		t.Errorf("a store that does not exist: %+v", got)
 	}
-	if got := shell(t, env, "", "nearby", "1,1", "--watch", "--open-now"); got.code != 2 || !strings.Contains(got.stderr, "--open-now") {
+	if got := shell(t, env, "", "nearby", "1,1", "--watch", "--open-now"); got.code != 2 ||
+		!strings.Contains(got.stderr, "--open-now") {
 		t.Errorf("with a filter: %+v", got)
 	}
 	p.stop()

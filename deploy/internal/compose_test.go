@@ -26,7 +26,8 @@ func TestCompose(t *testing.T) {
 				WorkingDir:  "../container",
 				ConfigFiles: []types.ConfigFile{{Filename: filepath.Join("../container", file)}},
 				Environment: types.Mapping{
-					"SHORTLINE_DB_PASSWORD": "0123456789abcdef", "SHORTLINE_CLUSTER_KEY": "0123456789abcdef0123456789abcdef",
+					"SHORTLINE_DB_PASSWORD": "0123456789abcdef",
+					"SHORTLINE_CLUSTER_KEY": "0123456789abcdef0123456789abcdef",
 				},
 			})
 			if err != nil {

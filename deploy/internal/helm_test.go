@@ -230,7 +230,8 @@ func (r *release) checkReferences(t *testing.T) {
 		if s.Spec.Ports[0].Name != from.Port {
 			t.Errorf("the ServiceMonitor reads port %s", from.Port)
 		}
-		if job := s.Labels[r.monitor.Spec.JobLabel]; job != "shortline" || from.RelabelConfigs[0].TargetLabel != "region" {
+		if job := s.Labels[r.monitor.Spec.JobLabel]; job != "shortline" ||
+			from.RelabelConfigs[0].TargetLabel != "region" {
 			t.Errorf("the alerts do not know job %q with %+v", job, from.RelabelConfigs)
 		}
 	}

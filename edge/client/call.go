@@ -78,7 +78,8 @@ func (c *Client) do(ctx context.Context, cl call, into any) (ans Answer, attempt
 		}
 		maybeApplied = maybeApplied || !wroteNothing(err)
 		wait += jitter(wait / 2)
-		c.cfg.Log.Debug("call repeated", "method", cl.method, "path", cl.path, "attempt", attempts, "wait", wait, "err", err)
+		c.cfg.Log.Debug("call repeated", "method", cl.method, "path", cl.path, "attempt", attempts,
+			"wait", wait, "err", err)
 		if !sleep(ctx, wait) {
 			return ans, attempts, err
 		}
@@ -134,7 +135,8 @@ func (c *Client) once(ctx context.Context, cl call, attempt int, into any) (Answ
 		return Answer{}, c.unreachable(ctx, attemptCtx, base, err)
 	}
 	h := resp.Header
-	ans := Answer{Raw: body, Status: resp.StatusCode, Region: h.Get("Shortline-Region"), Token: h.Get("Shortline-Token"),
+	ans := Answer{Raw: body, Status: resp.StatusCode, Region: h.Get("Shortline-Region"),
+		Token:     h.Get("Shortline-Token"),
 		RequestID: h.Get("X-Request-Id"), ETag: h.Get("ETag"), date: h.Get("Date")}
 	if resp.StatusCode >= 400 {
 		p := newProblem(resp, body[:min(int64(len(body)), c.cfg.MaxAnswerBytes)], time.Now())
@@ -159,7 +161,9 @@ func (c *Client) once(ctx context.Context, cl call, attempt int, into any) (Answ
 }
 
 // request builds the request of one attempt, and tells which of the tokens seen its answer's token will cover.
-func (c *Client) request(ctx context.Context, base string, cl call, attempt int, seen []string) (*http.Request, []string, error) {
+func (c *Client) request(
+	ctx context.Context, base string, cl call, attempt int, seen []string,
+) (*http.Request, []string, error) {
 	var body io.Reader
 	if cl.body != nil {
 		body = bytes.NewReader(cl.body)

@@ -114,7 +114,9 @@ func New(cfg Config) (*Client, error) {
 		cfg:    cfg,
 		server: strings.TrimRight(cfg.Server, "/"),
 		admin:  strings.TrimRight(cfg.AdminServer, "/"),
-		retry:  retryPolicy{attempts: cfg.Attempts, base: 100 * time.Millisecond, most: 5 * time.Second, patience: 10 * time.Second},
+		retry: retryPolicy{
+			attempts: cfg.Attempts, base: 100 * time.Millisecond, most: 5 * time.Second, patience: 10 * time.Second,
+		},
 	}, nil
 }
 

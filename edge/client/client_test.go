@@ -48,12 +48,14 @@ func TestNearbySendsTheQueryAndReadsTheAnswer(t *testing.T) {
 	var got *http.Request
 	c := serve(t, func(w http.ResponseWriter, r *http.Request) { got = r; answer(w, 200, body) })
 	wait := 10 * time.Minute
-	a, err := c.Nearby(t.Context(), NearbyQuery{Lat: -33.87, Lng: 151.21, Radius: "1km", Limit: 3, Sort: "distance", OpenNow: true,
-		MaxWait: &wait, Tags: []string{"wifi", "drive through"}, Brand: "B&B"})
+	a, err := c.Nearby(t.Context(),
+		NearbyQuery{Lat: -33.87, Lng: 151.21, Radius: "1km", Limit: 3, Sort: "distance", OpenNow: true,
+			MaxWait: &wait, Tags: []string{"wifi", "drive through"}, Brand: "B&B"})
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := url.Values{"lat": {"-33.87"}, "lng": {"151.21"}, "radius": {"1km"}, "limit": {"3"}, "sort": {"distance"}, "open_now": {"true"},
+	want := url.Values{"lat": {"-33.87"}, "lng": {"151.21"}, "radius": {"1km"}, "limit": {"3"}, "sort": {"distance"},
+		"open_now": {"true"},
 		"max_wait": {"600"}, "tag": {"wifi", "drive through"}, "brand": {"B&B"}}
 	if got.URL.Path != "/v1/nearby" || !reflect.DeepEqual(got.URL.Query(), want) {
 		t.Errorf("asked %s %v, want %v", got.URL.Path, got.URL.Query(), want)
@@ -64,7 +66,8 @@ func TestNearbySendsTheQueryAndReadsTheAnswer(t *testing.T) {
 	if string(a.Raw) != body || a.Answer.Region != "local" || a.RequestID != "r-1" {
 		t.Errorf("answer %+v", a.Answer)
 	}
-	if s := a.Stores; len(s) != 2 || s[0].Queue.Length != 4 || *s[0].Queue.UsualLength != 6.2 || s[1].Queue != nil || s[1].Open != nil || *a.NextCursor != "n" {
+	if s := a.Stores; len(s) != 2 || s[0].Queue.Length != 4 || *s[0].Queue.UsualLength != 6.2 || s[1].Queue != nil ||
+		s[1].Open != nil || *a.NextCursor != "n" {
 		t.Errorf("stores %+v", a.Stores)
 	}
 }
@@ -80,11 +83,14 @@ func TestWritesAndTheirPaths(t *testing.T) {
 			w.Header().Set("ETag", `"7"`)
 			answer(w, 201, `{"id":"a.b-1","name":"A","lat":1,"lng":2}`)
 		case "/v1/stores/a.b-1/queue":
-			answer(w, 200, `{"id":"a.b-1","length":7,"wait_s":1,"wait_high_s":2,"updated_at":"2026-11-23T09:00:00Z","age_s":0,"applied":true,"clamped":true}`)
+			answer(w, 200, `{"id":"a.b-1","length":7,"wait_s":1,"wait_high_s":2,"updated_at":"2026-11-23T09:00:00Z",`+
+				`"age_s":0,"applied":true,"clamped":true}`)
 		case "/v1/queues":
-			answer(w, 200, `{"results":[{"id":"a","length":1,"applied":false,"reason":"old","clamped":false},{"id":"b","error":{"title":"Not Found","status":404}}]}`)
+			answer(w, 200, `{"results":[{"id":"a","length":1,"applied":false,"reason":"old","clamped":false},`+
+				`{"id":"b","error":{"title":"Not Found","status":404}}]}`)
 		case "/v1/stores:import":
-			answer(w, 200, `{"imported":1,"created":1,"rejected":1,"errors":[{"line":2,"id":"x","errors":[{"field":"lat","detail":"bad"}]}]}`)
+			answer(w, 200, `{"imported":1,"created":1,"rejected":1,"errors":[{"line":2,"id":"x",`+
+				`"errors":[{"field":"lat","detail":"bad"}]}]}`)
 		case "/admin/v1/keys":
 			answer(w, 201, `{"id":"k","name":"n","scopes":["queue:write"],"key":"sl_k_s"}`)
 		case "/admin/v1/keys/a/b":
@@ -106,14 +112,18 @@ func TestWritesAndTheirPaths(t *testing.T) {
 		t.Errorf("store %+v", st)
 	}
 	delta := -2
-	q, err := c.SetQueue(ctx, shortline.QueueUpdate{ID: "a.b-1", Delta: &delta, ObservedAt: time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)}, WriteOptions{})
-	check(seen{"POST", "/v1/stores/a.b-1/queue", `{"delta":-2,"observed_at":"2026-01-02T03:04:05Z"}`, "application/json"}, err)
+	q, err := c.SetQueue(ctx,
+		shortline.QueueUpdate{ID: "a.b-1", Delta: &delta, ObservedAt: time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)},
+		WriteOptions{})
+	check(seen{"POST", "/v1/stores/a.b-1/queue", `{"delta":-2,"observed_at":"2026-01-02T03:04:05Z"}`,
+		"application/json"}, err)
 	if !q.Applied || !q.Clamped || q.Length != 7 {
 		t.Errorf("queue %+v", q)
 	}
 	n := 1
 	qs, err := c.SetQueues(ctx, []shortline.QueueUpdate{{ID: "a", Length: &n}, {ID: "b", Length: &n}}, WriteOptions{})
-	check(seen{"POST", "/v1/queues", `{"updates":[{"id":"a","length":1},{"id":"b","length":1}]}`, "application/json"}, err)
+	check(seen{"POST", "/v1/queues", `{"updates":[{"id":"a","length":1},{"id":"b","length":1}]}`, "application/json"},
+		err)
 	if qs.Results[0].Reason != "old" || qs.Results[1].Error == nil || qs.Results[1].Error.Status != 404 {
 		t.Errorf("queues %+v", qs.Results)
 	}
@@ -154,11 +164,14 @@ func TestProblems(t *testing.T) {
 		status           int
 		want             string
 	}{
-		{"fields", "application/problem+json", `{"title":"Unprocessable Entity","detail":"the query is wrong","errors":[{"field":"lat","detail":"95 is too much"},{"field":"radius","detail":"is negative"}]}`, 422,
+		{"fields", "application/problem+json", `{"title":"Unprocessable Entity","detail":"the query is wrong",` +
+			`"errors":[{"field":"lat","detail":"95 is too much"},{"field":"radius","detail":"is negative"}]}`, 422,
 			"the query is wrong: lat: 95 is too much; radius: is negative (422 Unprocessable Entity)"},
-		{"fields told in the detail already", "application/problem+json", `{"detail":"lat: 95 is too much","errors":[{"field":"lat","detail":"95 is too much"}]}`, 422,
+		{"fields told in the detail already", "application/problem+json",
+			`{"detail":"lat: 95 is too much","errors":[{"field":"lat","detail":"95 is too much"}]}`, 422,
 			"lat: 95 is too much (422 Unprocessable Entity)"},
-		{"title only", "application/problem+json; charset=utf-8", `{"title":"No such store"}`, 404, "No such store (404 Not Found)"},
+		{"title only", "application/problem+json; charset=utf-8", `{"title":"No such store"}`, 404,
+			"No such store (404 Not Found)"},
 		{"escape codes", "application/problem+json", `{"detail":"a\u001b[31m\nb"}`, 400, "a [31m b (400 Bad Request)"},
 		{"a proxy's page", "text/html", "<html>", 403, "Forbidden (403 Forbidden)"},
 		{"plain text", "text/plain", "go\naway", 403, "go away (403 Forbidden)"},
@@ -200,7 +213,9 @@ func TestAnswersOfSomethingElse(t *testing.T) {
 		}
 	})
 	c.cfg.MaxAnswerBytes = 1 << 16
-	for id, want := range map[shortline.StoreID]string{"html": `"text/html" instead of JSON`, "list": "JSON of another form", "bomb": "more than 65536 bytes"} {
+	for id, want := range map[shortline.StoreID]string{
+		"html": `"text/html" instead of JSON`, "list": "JSON of another form", "bomb": "more than 65536 bytes",
+	} {
 		if _, err := c.Store(t.Context(), id, ReadOptions{}); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %s", id, err, want)
 		}

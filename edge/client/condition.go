@@ -63,6 +63,7 @@ func wroteNothing(err error) bool {
 }
 
 func conditionUnclear() *Problem {
-	return &Problem{Type: "/problems/outcome-unknown", Title: "The outcome is unknown", Status: http.StatusGatewayTimeout,
+	return &Problem{Type: "/problems/outcome-unknown", Title: "The outcome is unknown",
+		Status: http.StatusGatewayTimeout,
 		Detail: "an answer was lost, and the store has changed since, perhaps by this write; read it again"}
 }

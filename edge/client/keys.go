@@ -60,8 +60,9 @@ func (c *Client) CreateKey(ctx context.Context, spec KeySpec) (*KeyAnswer, error
 
 // RotateKey makes a successor of a key, which ends after the overlap. Like CreateKey it is sent once. An unknown id is shortline.ErrNotFound.
 func (c *Client) RotateKey(ctx context.Context, id shortline.KeyID, overlap time.Duration) (*KeyAnswer, error) {
-	return ask[KeyAnswer](ctx, c, call{admin: true, method: http.MethodPost, path: "/admin/v1/keys/" + url.PathEscape(string(id)) + "/rotate",
-		body: fmt.Appendf(nil, `{"overlap_s":%d}`, int(overlap.Seconds())), contentType: "application/json"})
+	return ask[KeyAnswer](ctx, c,
+		call{admin: true, method: http.MethodPost, path: "/admin/v1/keys/" + url.PathEscape(string(id)) + "/rotate",
+			body: fmt.Appendf(nil, `{"overlap_s":%d}`, int(overlap.Seconds())), contentType: "application/json"})
 }
 
 // Keys returns every key there is.
@@ -71,6 +72,7 @@ func (c *Client) Keys(ctx context.Context) (*KeysAnswer, error) {
 
 // RevokeKey ends a key for good. An unknown id is shortline.ErrNotFound.
 func (c *Client) RevokeKey(ctx context.Context, id shortline.KeyID) (*KeyAnswer, error) {
-	return ask[KeyAnswer](ctx, c, call{admin: true, method: http.MethodDelete, path: "/admin/v1/keys/" + url.PathEscape(string(id)),
-		repeatable: true})
+	return ask[KeyAnswer](ctx, c,
+		call{admin: true, method: http.MethodDelete, path: "/admin/v1/keys/" + url.PathEscape(string(id)),
+			repeatable: true})
 }

@@ -65,7 +65,8 @@ func (c *Client) route(ctx context.Context, base, path string) []string {
 	}
 	defer resp.Body.Close()
 	var answer struct{ Regions []liveRegion }
-	if resp.StatusCode != http.StatusOK || json.NewDecoder(http.MaxBytesReader(nil, resp.Body, 1<<20)).Decode(&answer) != nil {
+	if resp.StatusCode != http.StatusOK ||
+		json.NewDecoder(http.MaxBytesReader(nil, resp.Body, 1<<20)).Decode(&answer) != nil {
 		return nil
 	}
 	return baseURLs(answer.Regions, c.server)

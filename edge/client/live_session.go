@@ -195,7 +195,8 @@ func (s *session) dial(ctx context.Context) (net.Conn, *bufio.Reader, error) {
 		header.Set("Authorization", "Bearer "+c.cfg.Key)
 	}
 	var problem *Problem
-	dialer := ws.Dialer{Timeout: min(c.cfg.Timeout, 10*time.Second), Header: ws.HandshakeHeaderHTTP(header), Protocols: []string{"shortline"},
+	dialer := ws.Dialer{Timeout: min(c.cfg.Timeout, 10*time.Second), Header: ws.HandshakeHeaderHTTP(header),
+		Protocols: []string{"shortline"},
 		OnStatusError: func(status int, _ []byte, r io.Reader) {
 			if resp, err := http.ReadResponse(bufio.NewReader(r), nil); err == nil {
 				body, _ := io.ReadAll(io.LimitReader(resp.Body, 64<<10))
@@ -301,7 +302,9 @@ func (s *session) understand(message []byte) (heard, error) {
 		WithinS float64             `json:"within_s"`
 	}
 	if err := json.Unmarshal(message, &m); err != nil {
-		return heard{}, &UnreachableError{Server: s.server, Err: fmt.Errorf("sends what is not a live message: %w", err)}
+		return heard{}, &UnreachableError{
+			Server: s.server, Err: fmt.Errorf("sends what is not a live message: %w", err),
+		}
 	}
 	now := time.Now()
 	e := LiveEvent{Server: s.server, ID: m.ID}

@@ -38,7 +38,8 @@ func (t *told) moved(now time.Time) {
 
 // newest returns the newer one of what came and what was told, and whether that is what came.
 func (t *told) newest(q liveLine, now time.Time) (liveLine, bool) {
-	if before, ok := t.queues[q.ID]; ok && t.behind[q.ID] && now.Before(t.until) && q.UpdatedAt.Before(before.UpdatedAt) {
+	if before, ok := t.queues[q.ID]; ok && t.behind[q.ID] && now.Before(t.until) &&
+		q.UpdatedAt.Before(before.UpdatedAt) {
 		t.held[q.ID] = q
 		before.AgeS = max(0, now.Sub(before.UpdatedAt).Seconds())
 		return before, false
@@ -59,7 +60,9 @@ func (t *told) pass(e LiveEvent, named []shortline.StoreID, now time.Time) (Live
 	case LiveSnapshot:
 		if e.Area { // what is not in it any more is not followed any more
 			maps.DeleteFunc(t.queues, func(id shortline.StoreID, _ liveLine) bool {
-				return !slices.Contains(named, id) && !slices.ContainsFunc(e.Stores, func(s LiveStore) bool { return s.ID == id })
+				return !slices.Contains(named, id) && !slices.ContainsFunc(e.Stores, func(s LiveStore) bool {
+					return s.ID == id
+				})
 			})
 		}
 		for i := range e.Stores {

@@ -14,7 +14,8 @@ import (
 // clear that there are none, as after a failover that lost some.
 func TestLiveDoesNotGoBack(t *testing.T) {
 	var told []string
-	r := liveRun{Live: &Live{cfg: LiveConfig{Stores: []shortline.StoreID{"a", "b", "c", "d"}}}, retry: time.NewTimer(time.Hour), settled: time.NewTimer(time.Hour)}
+	r := liveRun{Live: &Live{cfg: LiveConfig{Stores: []shortline.StoreID{"a", "b", "c", "d"}}},
+		retry: time.NewTimer(time.Hour), settled: time.NewTimer(time.Hour)}
 	r.cfg.On = func(e LiveEvent) error {
 		switch e.Kind {
 		case LiveSnapshot:

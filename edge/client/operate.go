@@ -9,7 +9,8 @@ import (
 
 // AdminGet reads what is at a path below /admin/v1/ into into.
 func (c *Client) AdminGet(ctx context.Context, path string, into any) (Answer, error) {
-	answer, _, err := c.do(ctx, call{admin: true, method: http.MethodGet, path: "/admin/v1/" + path, repeatable: true}, into)
+	answer, _, err := c.do(ctx, call{admin: true, method: http.MethodGet, path: "/admin/v1/" + path, repeatable: true},
+		into)
 	return answer, err
 }
 
@@ -20,6 +21,7 @@ func (c *Client) AdminPost(ctx context.Context, path string, body, into any) (An
 	if err != nil {
 		return Answer{}, fmt.Errorf("%s: %w", path, err)
 	}
-	answer, _, err := c.do(ctx, call{admin: true, method: http.MethodPost, path: "/admin/v1/" + path, body: text, contentType: "application/json"}, into)
+	answer, _, err := c.do(ctx, call{admin: true, method: http.MethodPost, path: "/admin/v1/" + path, body: text,
+		contentType: "application/json"}, into)
 	return answer, err
 }

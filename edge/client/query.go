@@ -8,7 +8,9 @@ import (
 
 // get is the call of a read with these options.
 func (o ReadOptions) get(path string, query url.Values) call {
-	return call{method: http.MethodGet, path: path, query: query, repeatable: true, read: true, consistency: o.Consistency}
+	return call{
+		method: http.MethodGet, path: path, query: query, repeatable: true, read: true, consistency: o.Consistency,
+	}
 }
 
 // nonEmpty is a query of the parameters that have a value.

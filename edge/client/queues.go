@@ -145,13 +145,16 @@ func (c *Client) setQueue(ctx context.Context, w wireUpdate, o WriteOptions) (*S
 	if err != nil {
 		return nil, fmt.Errorf("queue of %s: %w", id, err)
 	}
-	return ask[SetQueueAnswer](ctx, c, call{method: http.MethodPost, path: path, body: body, contentType: "application/json",
-		idempotency: o.key(), repeatable: true})
+	return ask[SetQueueAnswer](ctx, c,
+		call{method: http.MethodPost, path: path, body: body, contentType: "application/json",
+			idempotency: o.key(), repeatable: true})
 }
 
 // SetQueues reports many queues in one request, applied in order. One that fails does not stop the others: look at the
 // Error of each result. Updates are checked by the server alone.
-func (c *Client) SetQueues(ctx context.Context, updates []shortline.QueueUpdate, o WriteOptions) (*SetQueuesAnswer, error) {
+func (c *Client) SetQueues(
+	ctx context.Context, updates []shortline.QueueUpdate, o WriteOptions,
+) (*SetQueuesAnswer, error) {
 	var request struct {
 		Updates []wireUpdate `json:"updates"`
 	}
@@ -163,8 +166,9 @@ func (c *Client) SetQueues(ctx context.Context, updates []shortline.QueueUpdate,
 	if err != nil {
 		return nil, fmt.Errorf("%d queue updates: %w", len(updates), err)
 	}
-	out, err := ask[SetQueuesAnswer](ctx, c, call{method: http.MethodPost, path: "/v1/queues", body: body, contentType: "application/json",
-		idempotency: o.key(), repeatable: true})
+	out, err := ask[SetQueuesAnswer](ctx, c,
+		call{method: http.MethodPost, path: "/v1/queues", body: body, contentType: "application/json",
+			idempotency: o.key(), repeatable: true})
 	if err == nil && len(out.Results) != len(updates) {
 		return nil, fmt.Errorf("the server answered %d results to %d queue updates", len(out.Results), len(updates))
 	}

@@ -77,7 +77,8 @@ func (c *Client) ExplainRoute(ctx context.Context, addr string, lat, lng float64
 		q.Set("lat", strconv.FormatFloat(lat, 'g', -1, 64))
 		q.Set("lng", strconv.FormatFloat(lng, 'g', -1, 64))
 	}
-	return ask[RouteAnswer](ctx, c, call{admin: true, method: http.MethodGet, path: "/admin/v1/route", query: q, repeatable: true})
+	return ask[RouteAnswer](ctx, c,
+		call{admin: true, method: http.MethodGet, path: "/admin/v1/route", query: q, repeatable: true})
 }
 
 // Regions asks for every region.

@@ -18,7 +18,9 @@ import (
 )
 
 func TestRetryPolicy(t *testing.T) {
-	policy := retryPolicy{attempts: 4, base: 100 * time.Millisecond, most: 300 * time.Millisecond, patience: 10 * time.Second}
+	policy := retryPolicy{
+		attempts: 4, base: 100 * time.Millisecond, most: 300 * time.Millisecond, patience: 10 * time.Second,
+	}
 	problem := func(status int, after time.Duration) error { return &Problem{Status: status, RetryAfter: after} }
 	broken := &UnreachableError{Err: io.ErrUnexpectedEOF}
 	refused := &UnreachableError{Err: &url.Error{Err: &net.OpError{Op: "dial", Err: errors.New("refused")}}}
@@ -44,7 +46,8 @@ func TestRetryPolicy(t *testing.T) {
 		{"broken, not safe", false, false, 1, broken, false, 0},
 		{"refused, never sent", false, false, 1, refused, true, 100 * time.Millisecond},
 		{"a stream is gone", true, true, 1, refused, false, 0},
-		{"a wrong certificate stays wrong", true, false, 1, &UnreachableError{Err: &tls.CertificateVerificationError{}}, false, 0},
+		{"a wrong certificate stays wrong", true, false, 1, &UnreachableError{Err: &tls.CertificateVerificationError{}},
+			false, 0},
 		{"cancelled", true, false, 1, context.Canceled, false, 0},
 	} {
 		wait, again := policy.next(tc.repeatable, tc.stream, tc.attempt, tc.err)
@@ -52,7 +55,8 @@ func TestRetryPolicy(t *testing.T) {
 			t.Errorf("%s: again %v after %v, want %v after %v", tc.name, again, wait, tc.again, tc.wait)
 		}
 	}
-	if wait, _ := (retryPolicy{attempts: 100, base: time.Second, most: 5 * time.Second}).next(true, false, 90, broken); wait != 5*time.Second {
+	if wait, _ := (retryPolicy{attempts: 100, base: time.Second, most: 5 * time.Second}).next(true, false, 90,
+		broken); wait != 5*time.Second {
 		t.Errorf("the wait of a late attempt is %v", wait)
 	}
 }
@@ -111,7 +115,8 @@ func TestWriteIsRepeatedWithItsKey(t *testing.T) {
 		if took := time.Since(begin); took < 3500*time.Millisecond || took > 5250*time.Millisecond {
 			t.Errorf("took %v", took)
 		}
-		if _, err := c.SetQueue(t.Context(), shortline.QueueUpdate{ID: "a", Length: &n}, WriteOptions{IdempotencyKey: "mine"}); err != nil || keys[4] != "mine" {
+		if _, err := c.SetQueue(t.Context(), shortline.QueueUpdate{ID: "a", Length: &n},
+			WriteOptions{IdempotencyKey: "mine"}); err != nil || keys[4] != "mine" {
 			t.Errorf("key %q, err %v", keys[4], err)
 		}
 		if keys[0] == "mine" {
@@ -157,7 +162,10 @@ func TestCallerCancels(t *testing.T) {
 func TestUnsafeCallIsSentOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		tries := 0
-		c := bubbleClient(t, func(*http.Request) (*http.Response, error) { tries++; return respond(503, nil, `{}`), nil })
+		c := bubbleClient(t, func(*http.Request) (*http.Response, error) {
+			tries++
+			return respond(503, nil, `{}`), nil
+		})
 		if _, err := c.CreateKey(t.Context(), KeySpec{Name: "n"}); err == nil || tries != 1 {
 			t.Errorf("CreateKey: %d tries, err %v", tries, err)
 		}
@@ -227,7 +235,8 @@ func TestImportMayTakeLongButNotStall(t *testing.T) {
 			t.Errorf("a server that stalls: %v", err)
 		}
 		disk := errors.New("disk on fire")
-		if _, err := c.Import(t.Context(), NDJSON, &slowReader{n: 1, err: disk}); !errors.Is(err, disk) || errors.As(err, &u) {
+		if _, err := c.Import(t.Context(), NDJSON, &slowReader{n: 1, err: disk}); !errors.Is(err, disk) ||
+			errors.As(err, &u) {
 			t.Errorf("a source that breaks: %v", err)
 		}
 	})

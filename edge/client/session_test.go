@@ -63,7 +63,8 @@ func TestAnswersThatCrossAreBothCovered(t *testing.T) {
 	for _, id := range []shortline.StoreID{"a", "b"} {
 		both.Go(func() {
 			n := 1
-			if _, err := c.SetQueue(t.Context(), shortline.QueueUpdate{ID: id, Length: &n}, WriteOptions{}); err != nil {
+			if _, err := c.SetQueue(t.Context(), shortline.QueueUpdate{ID: id, Length: &n},
+				WriteOptions{}); err != nil {
 				t.Error(err)
 			}
 		})

@@ -46,8 +46,9 @@ func (c *Client) putStore(ctx context.Context, s shortline.Store, only Condition
 	if err != nil {
 		return nil, fmt.Errorf("store %s: %w", s.ID, err)
 	}
-	return ask[StoreAnswer](ctx, c, call{method: http.MethodPut, path: path, body: body, contentType: "application/json",
-		repeatable: true, condition: only})
+	return ask[StoreAnswer](ctx, c,
+		call{method: http.MethodPut, path: path, body: body, contentType: "application/json",
+			repeatable: true, condition: only})
 }
 
 // DeleteStore removes the store and its queue. An unknown id is shortline.ErrNotFound, unless the call had to be sent

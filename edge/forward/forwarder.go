@@ -147,13 +147,16 @@ func (f *Forwarder) Submit(ctx context.Context, w replication.Write) (replicatio
 	return result, token, err
 }
 
-func (f *Forwarder) submit(ctx context.Context, w replication.Write, s trace.Span) (replication.Result, replication.Token, error) {
+func (f *Forwarder) submit(
+	ctx context.Context, w replication.Write, s trace.Span,
+) (replication.Result, replication.Token, error) {
 	var none replication.Result
 	if len(w.Items) == 0 {
 		return none, replication.Token{}, nil
 	}
 	if ctx.Value(forwardedWrite{}) != nil {
-		return none, replication.Token{}, fmt.Errorf("a write that was forwarded is not forwarded again: %w", replication.ErrNotPrimary)
+		return none, replication.Token{}, fmt.Errorf("a write that was forwarded is not forwarded again: %w",
+			replication.ErrNotPrimary)
 	}
 	ctx, cancel := context.WithTimeout(ctx, f.cfg.Timeout)
 	defer cancel()
@@ -279,7 +282,8 @@ type heldWrite struct {
 }
 
 func newHeldWrite(w replication.Write, deadline time.Time) (*heldWrite, error) {
-	p := &heldWrite{items: len(w.Items), needs: versionOf(&w), deadline: deadline, done: make(chan forwardOutcome, 1), store: w.Items[0].Subject()}
+	p := &heldWrite{items: len(w.Items), needs: versionOf(&w), deadline: deadline, done: make(chan forwardOutcome, 1),
+		store: w.Items[0].Subject()}
 	if w.Idempotency == nil {
 		p.ownKey = true
 		w.Idempotency = ownKey()
@@ -289,7 +293,9 @@ func newHeldWrite(w replication.Write, deadline time.Time) (*heldWrite, error) {
 		return nil, err
 	}
 	if len(p.line) > maxPeerBytes-100 || p.items > maxPeerWriteItems {
-		return nil, fmt.Errorf("%w: %d items and %d bytes cannot be passed on to the primary region; send less at a time", ErrTooLarge, p.items, len(p.line))
+		return nil,
+			fmt.Errorf("%w: %d items and %d bytes cannot be passed on to the primary region; send less at a time",
+				ErrTooLarge, p.items, len(p.line))
 	}
 	return p, nil
 }

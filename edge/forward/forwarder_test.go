@@ -52,7 +52,9 @@ func (l *peerList) changed() <-chan struct{} { return *l.changes.Load() }
 
 func startForwarder(t testing.TB, peers *peerList, setups ...func(*ForwarderConfig)) *Forwarder {
 	t.Helper()
-	cfg := ForwarderConfig{Peers: peers.get, Changed: peers.changed, ClusterKeys: testClusterKeys, Registerer: prometheus.NewRegistry()}
+	cfg := ForwarderConfig{
+		Peers: peers.get, Changed: peers.changed, ClusterKeys: testClusterKeys, Registerer: prometheus.NewRegistry(),
+	}
 	for _, s := range setups {
 		s(&cfg)
 	}
@@ -119,11 +121,13 @@ func TestForwardAnswersAsALocalWriteDoes(t *testing.T) {
 	local := realWriter(t)
 
 	five, minus := 5, -7
-	key, _, err := shortline.NewKey("k", []shortline.Scope{shortline.ScopeQueueWrite}, []shortline.StoreID{"a"}, time.Now())
+	key, _, err := shortline.NewKey("k", []shortline.Scope{shortline.ScopeQueueWrite},
+		[]shortline.StoreID{"a"}, time.Now())
 	if err != nil {
 		t.Fatal(err)
 	}
-	store := &shortline.Store{ID: "a", Name: "Ä <&> \u2028", Lat: 1.25, Lng: -2.5, Tags: []string{"x"}, Address: &shortline.Address{City: "Köln"}, ServiceS: 45}
+	store := &shortline.Store{ID: "a", Name: "Ä <&> \u2028", Lat: 1.25, Lng: -2.5, Tags: []string{"x"},
+		Address: &shortline.Address{City: "Köln"}, ServiceS: 45}
 	idem := func(hash byte) *replication.Idempotency {
 		return &replication.Idempotency{Scope: "key POST /v1", Key: "same", BodyHash: [32]byte{hash}, TTL: time.Hour}
 	}
@@ -132,12 +136,18 @@ func TestForwardAnswersAsALocalWriteDoes(t *testing.T) {
 	writes := []replication.Write{
 		{Items: []replication.Item{{Put: store}}},
 		{Items: []replication.Item{{Put: store}}},
-		{Items: []replication.Item{{Queue: &shortline.QueueUpdate{ID: "a", Length: &five}}, {Queue: &shortline.QueueUpdate{ID: "nobody", Length: &five}}}},
+		{Items: []replication.Item{{Queue: &shortline.QueueUpdate{ID: "a", Length: &five}},
+			{Queue: &shortline.QueueUpdate{ID: "nobody", Length: &five}}}},
 		{Items: []replication.Item{{Queue: &shortline.QueueUpdate{ID: "a", Delta: &minus}}}, Idempotency: idem(1)},
 		{Items: []replication.Item{{Queue: &shortline.QueueUpdate{ID: "a", Delta: &minus}}}, Idempotency: idem(1)},
 		{Items: []replication.Item{{Queue: &shortline.QueueUpdate{ID: "a", Delta: &minus}}}, Idempotency: idem(2)},
-		{Items: []replication.Item{{Queue: &shortline.QueueUpdate{ID: "a", Length: &five, ObservedAt: time.Date(2026, 11, 23, 8, 0, 0, 5e6, time.FixedZone("", 3600))}}}},
-		{Items: []replication.Item{{Queue: &shortline.QueueUpdate{ID: "a", WaitS: &five}}, {Queue: &shortline.QueueUpdate{ID: "a", ClosedUntil: &until}}}, Idempotency: idem(3)},
+		{Items: []replication.Item{
+			{Queue: &shortline.QueueUpdate{
+				ID: "a", Length: &five, ObservedAt: time.Date(2026, 11, 23, 8, 0, 0, 5e6, time.FixedZone("", 3600)),
+			}},
+		}},
+		{Items: []replication.Item{{Queue: &shortline.QueueUpdate{ID: "a", WaitS: &five}},
+			{Queue: &shortline.QueueUpdate{ID: "a", ClosedUntil: &until}}}, Idempotency: idem(3)},
 		{Items: newer},
 		{Items: newer},
 		{Items: []replication.Item{{Key: &key}}},
@@ -155,7 +165,8 @@ func TestForwardAnswersAsALocalWriteDoes(t *testing.T) {
 		if err != nil {
 			t.Fatalf("write %d: %v", i, err)
 		}
-		if fmt.Sprint(got.Err) != fmt.Sprint(want.Err) || gotToken != wantToken || got.Replayed != want.Replayed || !got.At.Equal(want.At) {
+		if fmt.Sprint(got.Err) != fmt.Sprint(want.Err) || gotToken != wantToken || got.Replayed != want.Replayed ||
+			!got.At.Equal(want.At) {
 			t.Errorf("write %d: %+v %v, locally %+v %v", i, got, gotToken, want, wantToken)
 		}
 		a, _ := json.Marshal(got.Items)
@@ -196,7 +207,8 @@ func TestForwardToAnOlderNode(t *testing.T) {
 		if err != nil {
 			return nil, err
 		}
-		for _, field := range []string{`"wait_s":600`, `"withdraw":true`, `"closed_until":"2026-11-23T12:00:00Z"`, `"closed_until":"0001-01-01T00:00:00Z"`, `"usual":{`,
+		for _, field := range []string{`"wait_s":600`, `"withdraw":true`, `"closed_until":"2026-11-23T12:00:00Z"`,
+			`"closed_until":"0001-01-01T00:00:00Z"`, `"usual":{`,
 			`"conditional":{`} {
 			body = bytes.ReplaceAll(body, []byte(field), []byte(strings.Replace(field, `"`, `"not_known_`, 1)))
 		}
@@ -209,10 +221,13 @@ func TestForwardToAnOlderNode(t *testing.T) {
 		res.Header.Set(peer.HeaderVersion, "2")
 		return res, nil
 	}
-	f := startForwarder(t, newPeerList(PeerNode{"n1", "old"}), func(c *ForwarderConfig) { c.Transport = directly{"old": older} })
+	f := startForwarder(t, newPeerList(PeerNode{"n1", "old"}), func(c *ForwarderConfig) {
+		c.Transport = directly{"old": older}
+	})
 	for i, it := range append(itemsOfVersion3("a", at), conditionalItems()...) {
 		_, _, err := f.Submit(t.Context(), replication.Write{Items: []replication.Item{it}})
-		if !errors.Is(err, ErrNoPrimary) || errors.Is(err, replication.ErrOutcomeUnknown) || !strings.Contains(err.Error(), "upgrade the nodes of the primary region") {
+		if !errors.Is(err, ErrNoPrimary) || errors.Is(err, replication.ErrOutcomeUnknown) ||
+			!strings.Contains(err.Error(), "upgrade the nodes of the primary region") {
 			t.Errorf("item %d: %v", i, err)
 		}
 	}
@@ -337,7 +352,9 @@ func TestForwardCallsTheUnknownUnknown(t *testing.T) {
 			}
 			return nil, errRefused
 		}
-		f := startForwarder(t, newPeerList(PeerNode{"n1", "n1"}), func(c *ForwarderConfig) { c.Transport = directly{"n1": cut} })
+		f := startForwarder(t, newPeerList(PeerNode{"n1", "n1"}), func(c *ForwarderConfig) {
+			c.Transport = directly{"n1": cut}
+		})
 		_, _, err := f.Submit(t.Context(), deltaWrite("a", 1))
 		if !errors.Is(err, replication.ErrOutcomeUnknown) || tries.Load() < 2 {
 			t.Errorf("%v after %d tries", err, tries.Load())
@@ -354,13 +371,18 @@ func TestForwardSaysThatThereIsNoPrimary(t *testing.T) {
 		detail string
 	}{
 		{"no peers", nil, nil, "none is known"},
-		{"connection refused", []PeerNode{{"n1", "n1"}}, func(*testing.T) func(*http.Request) (*http.Response, error) { return refusedConn }, "connection refused"},
+		{"connection refused", []PeerNode{{"n1", "n1"}}, func(*testing.T) func(*http.Request) (*http.Response, error) {
+			return refusedConn
+		}, "connection refused"},
 		{"not primary", []PeerNode{{"n1", "n1"}}, func(t *testing.T) func(*http.Request) (*http.Response, error) {
 			return toHandler(primaryPeer(t, new(recorder), notPrimary).Handler())
 		}, "not the primary in epoch 4"},
-		{"another cluster key", []PeerNode{{"n1", "n1"}}, func(t *testing.T) func(*http.Request) (*http.Response, error) {
-			return toHandler(primaryPeer(t, new(recorder), func(c *PeerConfig) { c.ClusterKeys = peer.Keys{"another cluster key"} }).Handler())
-		}, "--cluster-key"},
+		{"another cluster key", []PeerNode{{"n1", "n1"}},
+			func(t *testing.T) func(*http.Request) (*http.Response, error) {
+				return toHandler(primaryPeer(t, new(recorder), func(c *PeerConfig) {
+					c.ClusterKeys = peer.Keys{"another cluster key"}
+				}).Handler())
+			}, "--cluster-key"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -371,7 +393,8 @@ func TestForwardSaysThatThereIsNoPrimary(t *testing.T) {
 				f := startForwarder(t, newPeerList(test.peers...), func(c *ForwarderConfig) { c.Transport = d })
 				start := time.Now()
 				_, _, err := f.Submit(t.Context(), deltaWrite("a", 1))
-				if !errors.Is(err, ErrNoPrimary) || errors.Is(err, replication.ErrOutcomeUnknown) || !strings.Contains(err.Error(), test.detail) {
+				if !errors.Is(err, ErrNoPrimary) || errors.Is(err, replication.ErrOutcomeUnknown) ||
+					!strings.Contains(err.Error(), test.detail) {
 					t.Errorf("got %v, want ErrNoPrimary with %q", err, test.detail)
 				}
 				if held := time.Since(start); held != 10*time.Second {
@@ -423,7 +446,9 @@ func TestForwardFollowsThePrimary(t *testing.T) {
 		now := new(recorder)
 		peers := newPeerList(PeerNode{"old", "old"})
 		f := startForwarder(t, peers, func(c *ForwarderConfig) {
-			c.Transport = directly{"old": toHandler(primaryPeer(t, old).Handler()), "new": toHandler(primaryPeer(t, now).Handler())}
+			c.Transport = directly{
+				"old": toHandler(primaryPeer(t, old).Handler()), "new": toHandler(primaryPeer(t, now).Handler()),
+			}
 		})
 		done := make(chan error, 1)
 		go func() { done <- got(f.Submit(t.Context(), deltaWrite("a", 1))) }()
@@ -444,10 +469,11 @@ func TestForwardLeavesAFailingPeerForAHealthyOne(t *testing.T) {
 		var bad atomic.Int32
 		w := new(recorder)
 		f := startForwarder(t, newPeerList(PeerNode{"bad", "bad"}, PeerNode{"good", "good"}), func(c *ForwarderConfig) {
-			c.Transport = directly{"good": toHandler(primaryPeer(t, w).Handler()), "bad": func(r *http.Request) (*http.Response, error) {
-				bad.Add(1)
-				return refusedConn(r)
-			}}
+			c.Transport = directly{"good": toHandler(primaryPeer(t, w).Handler()),
+				"bad": func(r *http.Request) (*http.Response, error) {
+					bad.Add(1)
+					return refusedConn(r)
+				}}
 		})
 		for i := range 1000 {
 			if _, _, err := f.Submit(t.Context(), deltaWrite(shortline.StoreID(strconv.Itoa(i)), 1)); err != nil {
@@ -474,11 +500,14 @@ func TestForwardRetryBudget(t *testing.T) {
 				return nil, io.ErrUnexpectedEOF
 			}
 		}
-		f := startForwarder(t, newPeerList(list...), func(c *ForwarderConfig) { c.Transport, c.AvoidMin, c.AvoidMax = d, time.Millisecond, time.Millisecond })
+		f := startForwarder(t, newPeerList(list...), func(c *ForwarderConfig) {
+			c.Transport, c.AvoidMin, c.AvoidMax = d, time.Millisecond, time.Millisecond
+		})
 		var wg sync.WaitGroup
 		for i := range 500 {
 			wg.Go(func() {
-				if err := got(f.Submit(t.Context(), deltaWrite(shortline.StoreID(strconv.Itoa(i)), 1))); !errors.Is(err, replication.ErrOutcomeUnknown) {
+				if err := got(f.Submit(t.Context(), deltaWrite(shortline.StoreID(strconv.Itoa(i)), 1))); !errors.Is(err,
+					replication.ErrOutcomeUnknown) {
 					t.Errorf("got %v", err)
 				}
 			})
@@ -500,7 +529,8 @@ func TestForwardBounds(t *testing.T) {
 		var wg sync.WaitGroup
 		for range 3 {
 			wg.Go(func() {
-				if err := got(f.Submit(ctx, deltaWrite("a", 1))); !errors.Is(err, context.Canceled) || errors.Is(err, replication.ErrOutcomeUnknown) {
+				if err := got(f.Submit(ctx, deltaWrite("a", 1))); !errors.Is(err, context.Canceled) ||
+					errors.Is(err, replication.ErrOutcomeUnknown) {
 					t.Errorf("held: %v", err)
 				}
 			})
@@ -514,7 +544,11 @@ func TestForwardBounds(t *testing.T) {
 		big := func() error {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 			defer cancel()
-			return got(f.Submit(ctx, replication.Write{Items: []replication.Item{{Put: &shortline.Store{ID: "b", Name: strings.Repeat("b", 1500)}}}}))
+			return got(
+				f.Submit(ctx,
+					replication.Write{
+						Items: []replication.Item{{Put: &shortline.Store{ID: "b", Name: strings.Repeat("b", 1500)}}},
+					}))
 		}
 		wg.Go(func() {
 			if err := big(); !errors.Is(err, ErrNoPrimary) {
@@ -600,7 +634,8 @@ func TestForwardNeighboursDoNotMind(t *testing.T) {
 	if err := <-results["fine"]; err != nil { // while slow still is under way in the same request
 		t.Errorf("fine: %v", err)
 	}
-	if err := <-results["poison"]; err == nil || errors.Is(err, replication.ErrOutcomeUnknown) || !strings.Contains(err.Error(), "cannot take") {
+	if err := <-results["poison"]; err == nil || errors.Is(err, replication.ErrOutcomeUnknown) ||
+		!strings.Contains(err.Error(), "cannot take") {
 		t.Errorf("poison: %v", err)
 	}
 	if err := <-results["bad id"]; err == nil || !strings.Contains(err.Error(), "invalid") {
@@ -624,7 +659,10 @@ func TestForwardNeverTwice(t *testing.T) {
 		a := startForwarder(t, newPeerList(PeerNode{"b", "b"}), one)
 		b := startForwarder(t, newPeerList(PeerNode{"a", "a"}), one)
 		d["a"] = func(*http.Request) (*http.Response, error) { asked.Add(1); return nil, errRefused }
-		d["b"] = toHandler(primaryPeer(t, newTestRouter(t, RouterConfig{Region: "here", Directory: StaticDirectory{Region: "there"}, Local: new(recorder), Remote: b})).Handler())
+		d["b"] = toHandler(
+			primaryPeer(t,
+				newTestRouter(t, RouterConfig{Region: "here", Directory: StaticDirectory{Region: "there"},
+					Local: new(recorder), Remote: b})).Handler())
 		if err := got(a.Submit(t.Context(), deltaWrite("x", 1))); !errors.Is(err, ErrNoPrimary) || asked.Load() != 0 {
 			t.Errorf("%v; passed on %d times", err, asked.Load())
 		}
@@ -636,8 +674,11 @@ func TestForwardOverloadedPrimary(t *testing.T) {
 		var tries atomic.Int32
 		w := new(recorder)
 		w.before = func(context.Context, replication.Write) error { tries.Add(1); return replication.ErrOverloaded }
-		f := startForwarder(t, newPeerList(PeerNode{"n1", "n1"}), func(c *ForwarderConfig) { c.Transport = directly{"n1": toHandler(primaryPeer(t, w).Handler())} })
-		if err := got(f.Submit(t.Context(), deltaWrite("x", 1))); !errors.Is(err, replication.ErrOverloaded) || tries.Load() != maxOverloads {
+		f := startForwarder(t, newPeerList(PeerNode{"n1", "n1"}), func(c *ForwarderConfig) {
+			c.Transport = directly{"n1": toHandler(primaryPeer(t, w).Handler())}
+		})
+		if err := got(f.Submit(t.Context(), deltaWrite("x", 1))); !errors.Is(err, replication.ErrOverloaded) ||
+			tries.Load() != maxOverloads {
 			t.Errorf("%v after %d tries", err, tries.Load())
 		}
 	})
@@ -715,7 +756,9 @@ type forgetful struct{ *recorder }
 func (forgetful) Submit(_ context.Context, w replication.Write) (replication.Result, replication.Token, error) {
 	res := replication.Result{At: time.Unix(1, 0), Items: make([]replication.ItemResult, len(w.Items))}
 	for i := range res.Items {
-		res.Items[i] = replication.ItemResult{Status: replication.StatusQueue, Queue: &shortline.QueueResult{Applied: true}}
+		res.Items[i] = replication.ItemResult{
+			Status: replication.StatusQueue, Queue: &shortline.QueueResult{Applied: true},
+		}
 	}
 	return res, replication.Token{Epoch: 1, XID: 1}, nil
 }

@@ -55,7 +55,8 @@ type forwardBatch struct {
 }
 
 func newForwardQueue(cfg *ForwarderConfig) forwardQueue {
-	return forwardQueue{cfg: cfg, parked: list.New(), budget: retryBudget{ratio: cfg.RetryRatio, perSecond: cfg.RetryMin, tokens: max(cfg.RetryMin, 1)}}
+	return forwardQueue{cfg: cfg, parked: list.New(),
+		budget: retryBudget{ratio: cfg.RetryRatio, perSecond: cfg.RetryMin, tokens: max(cfg.RetryMin, 1)}}
 }
 
 func place(p *heldWrite, in *list.List) { p.spot = spot{in, in.PushBack(p)} }

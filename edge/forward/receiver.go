@@ -86,14 +86,18 @@ func NewPeer(cfg PeerConfig) (*Peer, error) {
 	}
 	p := &Peer{cfg: cfg, verifier: v, bytes: semaphore.NewWeighted(cfg.MaxBytes), mux: http.NewServeMux(),
 		requests: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "shortline_peer_requests_total", Help: "Requests from other nodes, by what became of them."}, []string{"result"}),
+			Name: "shortline_peer_requests_total", Help: "Requests from other nodes, by what became of them."},
+			[]string{"result"}),
 		writes: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "shortline_peer_writes_total", Help: "Writes from other nodes, by what became of them."}, []string{"result"}),
+			Name: "shortline_peer_writes_total", Help: "Writes from other nodes, by what became of them."},
+			[]string{"result"}),
 	}
 	for _, kind := range []peer.Kind{"ok", peerNotPrimary, peerOverloaded, peerUnauthorized} {
 		p.requests.WithLabelValues(string(kind))
 	}
-	for _, kind := range []peer.Kind{"ok", peerNotPrimary, peerOverloaded, peerExpired, peerMismatch, peerFailed, peerUnknown} {
+	for _, kind := range []peer.Kind{
+		"ok", peerNotPrimary, peerOverloaded, peerExpired, peerMismatch, peerFailed, peerUnknown,
+	} {
 		p.writes.WithLabelValues(string(kind))
 	}
 	if r := cfg.Registerer; r != nil {
@@ -153,7 +157,9 @@ func (p *Peer) refuse(w http.ResponseWriter, r *http.Request, why *peer.Refusal)
 
 func (p *Peer) head(ctx context.Context, _ struct{}) (replication.Head, error) {
 	if primary, epoch := p.cfg.Primary(); !primary {
-		return replication.Head{}, &peer.Refusal{Kind: peerNotPrimary, Detail: fmt.Sprintf("region %s is not the primary in epoch %d", p.cfg.Region, epoch)}
+		return replication.Head{}, &peer.Refusal{
+			Kind: peerNotPrimary, Detail: fmt.Sprintf("region %s is not the primary in epoch %d", p.cfg.Region, epoch),
+		}
 	}
 	head, err := p.cfg.Head(ctx)
 	if errors.Is(err, replication.ErrNotPrimary) {
@@ -169,7 +175,12 @@ func (p *Peer) postWrites(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if primary, epoch := p.cfg.Primary(); !primary { // before the body, which need not be read to be sent elsewhere
-		p.refuse(w, r, &peer.Refusal{Kind: peerNotPrimary, Detail: fmt.Sprintf("region %s is not the primary in epoch %d; nothing was written", p.cfg.Region, epoch)})
+		p.refuse(w, r,
+			&peer.Refusal{
+				Kind: peerNotPrimary,
+				Detail: fmt.Sprintf("region %s is not the primary in epoch %d; nothing was written",
+					p.cfg.Region, epoch),
+			})
 		return
 	}
 	body, done, why := p.readBody(w, r, req.Digest)
@@ -192,15 +203,21 @@ func (p *Peer) postWrites(w http.ResponseWriter, r *http.Request) {
 }
 
 // readBody reads the body that the signed digest is of. done gives back its share of the memory for bodies.
-func (p *Peer) readBody(w http.ResponseWriter, r *http.Request, digest [sha256.Size]byte) (body []byte, done func(), why *peer.Refusal) {
+func (p *Peer) readBody(
+	w http.ResponseWriter, r *http.Request, digest [sha256.Size]byte,
+) (body []byte, done func(), why *peer.Refusal) {
 	n := r.ContentLength
 	switch {
 	case n < 0:
 		return nil, nil, &peer.Refusal{Kind: peerMalformed, Detail: "Content-Length is missing"}
 	case n > maxPeerBytes:
-		return nil, nil, &peer.Refusal{Kind: peerTooLarge, Detail: fmt.Sprintf("the body has %d bytes; at most %d are allowed", n, maxPeerBytes)}
+		return nil, nil, &peer.Refusal{
+			Kind: peerTooLarge, Detail: fmt.Sprintf("the body has %d bytes; at most %d are allowed", n, maxPeerBytes),
+		}
 	case !p.bytes.TryAcquire(n):
-		return nil, nil, &peer.Refusal{Kind: peerOverloaded, Detail: "too many bytes are being worked on; nothing was written, try again"}
+		return nil, nil, &peer.Refusal{
+			Kind: peerOverloaded, Detail: "too many bytes are being worked on; nothing was written, try again",
+		}
 	}
 	done = func() { p.bytes.Release(n) }
 	body = make([]byte, n)

@@ -52,7 +52,9 @@ func (r *recorder) Submit(ctx context.Context, w replication.Write) (replication
 		return res, replication.Token{Epoch: 1, XID: r.xid}, nil
 	}
 	r.xid++
-	res := replication.Result{At: time.UnixMilli(int64(r.xid)).UTC(), Items: make([]replication.ItemResult, len(w.Items))}
+	res := replication.Result{
+		At: time.UnixMilli(int64(r.xid)).UTC(), Items: make([]replication.ItemResult, len(w.Items)),
+	}
 	for i := range w.Items {
 		r.applied = append(r.applied, w.Items[i].Subject())
 		res.Items[i] = replication.ItemResult{Status: replication.StatusDeleted, Rev: r.xid}
@@ -81,7 +83,9 @@ func (r *recorder) count(store string) (n int) {
 
 func primaryPeer(t testing.TB, w replication.Writer, setups ...func(*PeerConfig)) *Peer {
 	t.Helper()
-	cfg := PeerConfig{Region: "eu", ClusterKeys: testClusterKeys, Writer: w, Primary: func() (bool, uint64) { return true, 3 }}
+	cfg := PeerConfig{Region: "eu", ClusterKeys: testClusterKeys, Writer: w, Primary: func() (bool, uint64) {
+		return true, 3
+	}}
 	for _, s := range setups {
 		s(&cfg)
 	}
@@ -190,13 +194,16 @@ func TestPeerRefusesWholeRequests(t *testing.T) {
 		kind   peerError
 		detail string
 	}{
-		{"no signature", good, func(r *http.Request) { r.Header.Del(peer.HeaderSignature) }, peerUnauthorized, "--cluster-key"},
+		{"no signature", good, func(r *http.Request) { r.Header.Del(peer.HeaderSignature) }, peerUnauthorized,
+			"--cluster-key"},
 		{"another key", good, func(r *http.Request) {
 			other, _ := peer.NewSigner(peer.Keys{"another cluster key"})
 			other.Sign(r, good, 1, now)
 		}, peerUnauthorized, "--cluster-key"},
-		{"another time", good, func(r *http.Request) { r.Header.Set(peer.HeaderTime, "5") }, peerUnauthorized, "signature"},
-		{"another hop", good, func(r *http.Request) { r.Header.Set(peer.HeaderHop, "0") }, peerUnauthorized, "signature"},
+		{"another time", good, func(r *http.Request) { r.Header.Set(peer.HeaderTime, "5") },
+			peerUnauthorized, "signature"},
+		{"another hop", good, func(r *http.Request) { r.Header.Set(peer.HeaderHop, "0") },
+			peerUnauthorized, "signature"},
 		{"another path", good, func(r *http.Request) { r.URL.RawQuery = "x=1" }, peerUnauthorized, "signature"},
 		{"another body", good, func(r *http.Request) {
 			r.Body = io.NopCloser(strings.NewReader(strings.Replace(string(good), `"delta":1`, `"delta":2`, 1)))
@@ -208,16 +215,20 @@ func TestPeerRefusesWholeRequests(t *testing.T) {
 			resign(r, header{peer.HeaderTime, strconv.FormatInt(now.Add(31*time.Second).UnixMilli(), 10)})
 		}, peerSkewed, "-31s ahead"},
 		{"a second hop", good, func(r *http.Request) { resign(r, header{peer.HeaderHop, "2"}) }, peerLoop, "hop 2"},
-		{"needs more", good, func(r *http.Request) { resign(r, header{peer.HeaderVersion, fmt.Sprintf("%d %[1]d", peer.Version+1)}) }, peerTooNew, "upgrade"},
+		{"needs more", good, func(r *http.Request) {
+			resign(r, header{peer.HeaderVersion, fmt.Sprintf("%d %[1]d", peer.Version+1)})
+		}, peerTooNew, "upgrade"},
 		{"no nonce", good, func(r *http.Request) { resign(r, header{peer.HeaderNonce, ""}) }, peerMalformed, "Nonce"},
-		{"truncated", good, func(r *http.Request) { r.Body = io.NopCloser(bytes.NewReader(good[:len(good)-9])) }, peerMalformed, "ended before"},
+		{"truncated", good, func(r *http.Request) { r.Body = io.NopCloser(bytes.NewReader(good[:len(good)-9])) },
+			peerMalformed, "ended before"},
 		{"no length", good, func(r *http.Request) { r.ContentLength = -1 }, peerMalformed, "Content-Length"},
 		{"oversized", good, func(r *http.Request) { r.ContentLength = maxPeerBytes + 1 }, peerTooLarge, "at most"},
 		{"empty", nil, nil, peerMalformed, "empty"},
 		{"garbage after a good write", append(bytes.Clone(good), "what?"...), nil, peerMalformed, "write 2"},
 		{"cut in the middle of a write", good[:len(good)-9], nil, peerMalformed, "write 1"},
 		{"null", []byte("null"), nil, peerMalformed, "null"},
-		{"an unknown field", []byte(strings.Replace(string(good), `"delta"`, `"dleta"`, 1)), nil, peerMalformed, "dleta"},
+		{"an unknown field", []byte(strings.Replace(string(good), `"delta"`, `"dleta"`, 1)), nil,
+			peerMalformed, "dleta"},
 		{"too many writes", bytes.Repeat([]byte("{}"), maxPeerWrites+1), nil, peerTooLarge, "fewer"},
 	}
 	for _, test := range tests {
@@ -235,7 +246,8 @@ func TestPeerRefusesWholeRequests(t *testing.T) {
 			if n := w.count(""); n != 0 {
 				t.Errorf("%d items were applied", n)
 			}
-			if code, why := refusal(t, p, signedRequest(t, good, now)); code != http.StatusOK || !p.bytes.TryAcquire(p.cfg.MaxBytes) {
+			if code, why := refusal(t, p, signedRequest(t, good, now)); code != http.StatusOK ||
+				!p.bytes.TryAcquire(p.cfg.MaxBytes) {
 				t.Errorf("a good request afterwards: %d %+v, or bytes were not given back", code, why)
 			}
 		})
@@ -326,7 +338,8 @@ func TestPeerJudgesEachWriteAlone(t *testing.T) {
 
 func TestPeerIgnoresWhatANewerNodeAdds(t *testing.T) {
 	w := new(recorder)
-	body := []byte(strings.Replace(string(requestBody(t, deltaWrite("a", 1))), `"delta":1`, `"delta":1,"mood":"new"`, 1))
+	body := []byte(strings.Replace(string(requestBody(t, deltaWrite("a", 1))),
+		`"delta":1`, `"delta":1,"mood":"new"`, 1))
 	r := signedRequest(t, body, time.Now())
 	r.Header.Set(peer.HeaderVersion, strconv.Itoa(peer.Version+1)+" 1")
 	r.Header.Set(peer.HeaderSignature, hexMAC(r))
@@ -350,9 +363,12 @@ func TestPeerRefusesHTTP1(t *testing.T) {
 }
 
 func FuzzPeerDecode(f *testing.F) {
-	f.Add([]byte(`{"timeout_ms":5,"idempotency":{"scope":"s","key":"k","hash":"`+strings.Repeat("0", 64)+`","ttl_ms":5},"items":[{"delete":"a"}]}`), false)
-	f.Add(requestBody(f, deltaWrite("a", 1), replication.Write{Items: []replication.Item{{Put: &shortline.Store{ID: "a", Name: "A"}}}}), true)
-	f.Add(requestBody(f, replication.Write{Items: []replication.Item{{Use: &shortline.KeyUse{ID: "k", At: time.Unix(3600, 0)}}}}), false)
+	f.Add([]byte(`{"timeout_ms":5,"idempotency":{"scope":"s","key":"k","hash":"`+strings.Repeat("0", 64)+
+		`","ttl_ms":5},"items":[{"delete":"a"}]}`), false)
+	f.Add(requestBody(f, deltaWrite("a", 1),
+		replication.Write{Items: []replication.Item{{Put: &shortline.Store{ID: "a", Name: "A"}}}}), true)
+	f.Add(requestBody(f,
+		replication.Write{Items: []replication.Item{{Use: &shortline.KeyUse{ID: "k", At: time.Unix(3600, 0)}}}}), false)
 	f.Add(requestBody(f, replication.Write{Items: itemsOfVersion3("a", time.Unix(3600, 0))}), false)
 	f.Add([]byte(`{"timeout_ms":-9223372036854775808}`), true)
 	f.Add([]byte(`[]`), false)

@@ -70,16 +70,21 @@ func NewRouter(cfg RouterConfig) *Router {
 		cfg.Log = slog.New(slog.DiscardHandler)
 	}
 	r := &Router{cfg: cfg, retries: prometheus.NewCounter(prometheus.CounterOpts{
-		Name: "shortline_write_retries_total", Help: "Further attempts of writes that this node's database did not take, or whose outcome was unknown."})}
+		Name: "shortline_write_retries_total",
+		Help: "Further attempts of writes that this node's database did not take, or whose outcome was unknown."})}
 	writes := prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "shortline_writes_total", Help: "Writes of this node's clients, wherever they were made durable, by what became of them."}, []string{"result"})
+		Name: "shortline_writes_total",
+		Help: "Writes of this node's clients, wherever they were made durable, by what became of them."},
+		[]string{"result"})
 	r.writes = map[peerError]prometheus.Counter{}
-	for _, result := range []peerError{writeDone, writeRefused, writeReplayed, writeNoPrimary, peerOverloaded, peerUnknown, peerExpired, peerClosed, peerFailed} {
+	for _, result := range []peerError{writeDone, writeRefused, writeReplayed, writeNoPrimary, peerOverloaded,
+		peerUnknown, peerExpired, peerClosed, peerFailed} {
 		r.writes[result] = writes.WithLabelValues(string(result))
 	}
 	if cfg.Registerer != nil {
 		cfg.Registerer.MustRegister(r.retries, writes, prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-			Name: "shortline_writes_held", Help: "Items held because this node's database takes no writes."}, func() float64 { return float64(r.held.Load()) }))
+			Name: "shortline_writes_held", Help: "Items held because this node's database takes no writes."},
+			func() float64 { return float64(r.held.Load()) }))
 	}
 	r.look()
 	return r
@@ -112,7 +117,8 @@ func (r *Router) look() {
 	r.tenure.Store(&now)
 	if old != nil {
 		old.end()
-		r.cfg.Log.Info("the primary changed", "region", now.who, "epoch", now.epoch, "known", now.known, "here", now.local)
+		r.cfg.Log.Info("the primary changed", "region", now.who, "epoch", now.epoch, "known", now.known,
+			"here", now.local)
 	}
 }
 
@@ -252,7 +258,8 @@ func (a *attempts) pause(ctx context.Context, t *tenure) error {
 // sure makes an error say that the outcome is unknown, if that of an earlier attempt is.
 func (a *attempts) sure(o forwardOutcome) forwardOutcome {
 	if a.maybe && o.err != nil && !errors.Is(o.err, replication.ErrOutcomeUnknown) {
-		o.err = fmt.Errorf("%w: an earlier attempt was cut off, and the last ended with: %v", replication.ErrOutcomeUnknown, o.err)
+		o.err = fmt.Errorf("%w: an earlier attempt was cut off, and the last ended with: %v",
+			replication.ErrOutcomeUnknown, o.err)
 	}
 	return o
 }

@@ -93,7 +93,8 @@ func TestRouterHoldsAtThePrimary(t *testing.T) {
 		}
 		well.Store(false)
 		start := time.Now()
-		if err := got(r.Submit(t.Context(), deltaWrite("a", 1))); !errors.Is(err, ErrNoPrimary) || errors.Is(err, replication.ErrOutcomeUnknown) || time.Since(start) != 10*time.Second {
+		if err := got(r.Submit(t.Context(), deltaWrite("a", 1))); !errors.Is(err, ErrNoPrimary) ||
+			errors.Is(err, replication.ErrOutcomeUnknown) || time.Since(start) != 10*time.Second {
 			t.Errorf("after %v: %v", time.Since(start), err)
 		}
 	})
@@ -103,7 +104,8 @@ func TestRouterBoundsWhatItHolds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := new(recorder)
 		w.before = func(context.Context, replication.Write) error { return replication.ErrNotPrimary }
-		r := newTestRouter(t, RouterConfig{Region: "here", Directory: StaticDirectory{Region: "here"}, Local: w, MaxHeld: 10})
+		r := newTestRouter(t,
+			RouterConfig{Region: "here", Directory: StaticDirectory{Region: "here"}, Local: w, MaxHeld: 10})
 		done := make(chan error, 15)
 		for range 15 {
 			go func() { done <- got(r.Submit(t.Context(), deltaWrite("a", 1))) }()
@@ -145,7 +147,8 @@ func TestRouterFollowsThePrimary(t *testing.T) {
 				go func() { done <- got(r.Submit(t.Context(), deltaWrite("a", 1))) }()
 				time.Sleep(3 * time.Second)
 				d.move("there")
-				if err := <-done; err != nil || remote.count("a") != 1 || first == nil || second == nil || *first != *second {
+				if err := <-done; err != nil || remote.count("a") != 1 || first == nil || second == nil ||
+					*first != *second {
 					t.Errorf("%v; applied %d times there, with keys %+v and %+v", err, remote.count("a"), first, second)
 				}
 				local.before = nil
@@ -171,7 +174,8 @@ func TestRouterCallsTheUnknownUnknown(t *testing.T) {
 			return replication.ErrNotPrimary
 		}
 		r := newTestRouter(t, RouterConfig{Region: "here", Directory: StaticDirectory{Region: "here"}, Local: w})
-		if err := got(r.Submit(t.Context(), deltaWrite("a", 1))); !errors.Is(err, replication.ErrOutcomeUnknown) || n != 1 {
+		if err := got(r.Submit(t.Context(), deltaWrite("a", 1))); !errors.Is(err, replication.ErrOutcomeUnknown) ||
+			n != 1 {
 			t.Errorf("without a key: %v after %d attempts", err, n)
 		}
 		keyed := deltaWrite("a", 1)

@@ -31,7 +31,8 @@ type verdict struct {
 // sure returns err, unless an earlier attempt leaves it open whether the write was written.
 func (p *heldWrite) sure(err error) error {
 	if p.maybe {
-		return fmt.Errorf("%w: an earlier attempt was cut off, and the last ended with: %w", replication.ErrOutcomeUnknown, err)
+		return fmt.Errorf("%w: an earlier attempt was cut off, and the last ended with: %w",
+			replication.ErrOutcomeUnknown, err)
 	}
 	return err
 }
@@ -56,7 +57,8 @@ func (f *Forwarder) send(ctx context.Context, b *forwardBatch) {
 	}
 	v, failed := f.exchange(ctx, b, left)
 	if failed {
-		f.cfg.Log.Debug("forward writes", "node", b.lane.peer.Name, "writes", len(b.writes), "unanswered", len(left), "err", v.err)
+		f.cfg.Log.Debug("forward writes", "node", b.lane.peer.Name, "writes", len(b.writes),
+			"unanswered", len(left), "err", v.err)
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -93,11 +95,13 @@ func (f *Forwarder) exchange(ctx context.Context, b *forwardBatch, left map[int]
 	for len(left) > 0 {
 		var a wireAnswer
 		if err := dec.Decode(&a); err != nil {
-			return verdict{err: fmt.Errorf("the answer of %s was cut off: %w", b.lane.peer.Name, err), maybe: true}, true
+			return verdict{err: fmt.Errorf("the answer of %s was cut off: %w", b.lane.peer.Name, err), maybe: true},
+				true
 		}
 		p := left[a.Write]
 		if p == nil {
-			return verdict{err: fmt.Errorf("%s answered a write %d that it was not asked", b.lane.peer.Name, a.Write), maybe: true}, true
+			return verdict{err: fmt.Errorf("%s answered a write %d that it was not asked", b.lane.peer.Name, a.Write),
+				maybe: true}, true
 		}
 		delete(left, a.Write)
 		f.deliver(p, &a, b.lane.peer.Name, speaks)
@@ -117,7 +121,8 @@ type olderError struct {
 }
 
 func (e *olderError) Error() string {
-	return fmt.Sprintf("%s does not know what this write asks for: it speaks version %d between nodes, and that came with version %d; upgrade the nodes of the primary region; nothing was written",
+	return fmt.Sprintf("%s does not know what this write asks for: it speaks version %d between nodes, "+
+		"and that came with version %d; upgrade the nodes of the primary region; nothing was written",
 		e.node, e.speaks, e.needs)
 }
 
@@ -162,7 +167,8 @@ func (f *Forwarder) request(ctx context.Context, b *forwardBatch) (*http.Respons
 	for _, p := range b.writes {
 		body = appendLine(body, p.line, peerTimeout(p.deadline.Sub(now)))
 	}
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, peer.Scheme(f.cfg.Identity)+b.lane.peer.Addr+peerWritesPath, bytes.NewReader(body))
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost,
+		peer.Scheme(f.cfg.Identity)+b.lane.peer.Addr+peerWritesPath, bytes.NewReader(body))
 	if err != nil {
 		return nil, &net.OpError{Op: "dial", Net: "tcp", Err: err} // an address that is none: nothing was sent
 	}
@@ -230,11 +236,13 @@ func newForwardMetrics(r prometheus.Registerer, f *Forwarder) *forwardMetrics {
 		forwarded: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "shortline_forward_writes_total", Help: "Writes that the primary region answered."}),
 		requests: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "shortline_forward_requests_total", Help: "Requests with writes sent to the primary region, retries too."}),
+			Name: "shortline_forward_requests_total",
+			Help: "Requests with writes sent to the primary region, retries too."}),
 		retried: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "shortline_forward_retries_total", Help: "Requests with writes that had been sent before."}),
 		failed: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "shortline_forward_failed_total", Help: "Writes that could not be forwarded, by kind."}, []string{"kind"}),
+			Name: "shortline_forward_failed_total", Help: "Writes that could not be forwarded, by kind."},
+			[]string{"kind"}),
 		seconds: prometheus.NewHistogram(prometheus.HistogramOpts{
 			Name: "shortline_forward_seconds", Help: "Time from a write's arrival until it was answered.",
 			Buckets: prometheus.ExponentialBuckets(0.001, 2, 15)}),
@@ -244,11 +252,12 @@ func newForwardMetrics(r prometheus.Registerer, f *Forwarder) *forwardMetrics {
 	}
 	if r != nil {
 		held := prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-			Name: "shortline_forward_held", Help: "Writes held because no node of the primary region takes them."}, func() float64 {
-			f.mu.Lock()
-			defer f.mu.Unlock()
-			return float64(f.queue.parked.Len())
-		})
+			Name: "shortline_forward_held", Help: "Writes held because no node of the primary region takes them."},
+			func() float64 {
+				f.mu.Lock()
+				defer f.mu.Unlock()
+				return float64(f.queue.parked.Len())
+			})
 		r.MustRegister(m.forwarded, m.requests, m.retried, m.failed, m.seconds, held)
 	}
 	return m

@@ -34,5 +34,6 @@ func (p *Peer) traced(ctx context.Context, i int, traces map[int]trace.SpanConte
 		return p.cfg.Tracing.Tracer(span.Scope).Start(ctx, "forwarded write", opts...)
 	}
 	opts = append(opts, trace.WithLinks(trace.Link{SpanContext: request.SpanContext()}))
-	return p.cfg.Tracing.Tracer(span.Scope).Start(trace.ContextWithRemoteSpanContext(ctx, sender), "forwarded write", opts...)
+	return p.cfg.Tracing.Tracer(span.Scope).Start(trace.ContextWithRemoteSpanContext(ctx, sender),
+		"forwarded write", opts...)
 }

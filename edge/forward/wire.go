@@ -168,7 +168,9 @@ const (
 // encodeWrite makes the line of a write, without its timeout.
 func encodeWrite(w *replication.Write) ([]byte, error) {
 	k := w.Idempotency
-	out := wireWrite{Key: wireIdem{Scope: k.Scope, Key: k.Key, Hash: hex.EncodeToString(k.BodyHash[:]), TTLMS: k.TTL.Milliseconds()},
+	out := wireWrite{Key: wireIdem{
+		Scope: k.Scope, Key: k.Key, Hash: hex.EncodeToString(k.BodyHash[:]), TTLMS: k.TTL.Milliseconds(),
+	},
 		Items: make([]wireItem, len(w.Items))}
 	for i, item := range w.Items {
 		it := &out.Items[i]
@@ -178,14 +180,16 @@ func encodeWrite(w *replication.Write) ([]byte, error) {
 		}
 		it.Put, it.Delete = item.Put, item.Delete
 		if u := item.Queue; u != nil {
-			it.Queue = &wireUpdate{ID: u.ID, Length: u.Length, Delta: u.Delta, WaitS: u.WaitS, Withdraw: u.Withdraw, ClosedUntil: u.ClosedUntil}
+			it.Queue = &wireUpdate{ID: u.ID, Length: u.Length, Delta: u.Delta, WaitS: u.WaitS, Withdraw: u.Withdraw,
+				ClosedUntil: u.ClosedUntil}
 			if !u.ObservedAt.IsZero() {
 				at := u.ObservedAt.UTC()
 				it.Queue.ObservedAt = &at
 			}
 		}
 		if k := item.Key; k != nil {
-			it.Key = &wireKey{ID: k.ID, Name: k.Name, Scopes: k.Scopes, Stores: k.Stores, Hash: hex.EncodeToString(k.Hash[:]),
+			it.Key = &wireKey{ID: k.ID, Name: k.Name, Scopes: k.Scopes, Stores: k.Stores,
+				Hash:      hex.EncodeToString(k.Hash[:]),
 				CreatedAt: k.CreatedAt, RevokedAt: k.RevokedAt, ExpiresAt: k.ExpiresAt}
 		}
 		if u := item.Use; u != nil {
@@ -217,7 +221,8 @@ type incoming struct {
 	fault   error
 }
 
-var errTooMany = fmt.Errorf("more than %d writes or %d items in one request; send fewer at a time", maxPeerWrites, maxPeerItems)
+var errTooMany = fmt.Errorf("more than %d writes or %d items in one request; send fewer at a time",
+	maxPeerWrites, maxPeerItems)
 
 // decodeWrites reads a request. What cannot be read at all makes the whole of it an error; a write that can be read and is
 // not acceptable has a fault of its own. lenient ignores unknown fields.
@@ -241,7 +246,10 @@ func decodeWrites(body []byte, lenient bool) ([]incoming, error) {
 		if items += len(line.Items); items > maxPeerItems || len(writes) == maxPeerWrites {
 			return nil, errTooMany
 		}
-		in := incoming{timeout: min(max(time.Duration(min(line.TimeoutMS, maxPeerTimeout.Milliseconds()))*time.Millisecond, 0), maxPeerTimeout)}
+		in := incoming{
+			timeout: min(max(time.Duration(min(line.TimeoutMS, maxPeerTimeout.Milliseconds()))*time.Millisecond, 0),
+				maxPeerTimeout),
+		}
 		in.write, in.fault = line.write()
 		writes = append(writes, in)
 	}
@@ -277,7 +285,8 @@ func (k *wireIdem) idempotency() (*replication.Idempotency, error) {
 	out := &replication.Idempotency{Scope: k.Scope, Key: k.Key, TTL: time.Duration(k.TTLMS) * time.Millisecond}
 	switch {
 	case k.Scope == "" || len(k.Scope) > maxPeerScopeBytes:
-		return nil, fmt.Errorf("idempotency.scope: is %d bytes long; 1 to %d are allowed", len(k.Scope), maxPeerScopeBytes)
+		return nil, fmt.Errorf("idempotency.scope: is %d bytes long; 1 to %d are allowed",
+			len(k.Scope), maxPeerScopeBytes)
 	case k.Key == "" || len(k.Key) > 255 || strings.IndexFunc(k.Key, peer.NotPrintable) >= 0:
 		return nil, errors.New("idempotency.key: must be 1 to 255 printable ASCII characters without blanks")
 	case k.TTLMS < 1 || k.TTLMS > maxPeerTTL.Milliseconds():
@@ -308,7 +317,9 @@ func (it *wireItem) item() (replication.Item, error) {
 		}
 	}
 	if set != 1 {
-		return replication.Item{}, fmt.Errorf("exactly one of queue, put, delete, key, use, usual and conditional is required; %d are there", set)
+		return replication.Item{},
+			fmt.Errorf("exactly one of queue, put, delete, key, use, usual and conditional is required; %d are there",
+				set)
 	}
 	switch {
 	case it.Conditional != nil:
@@ -337,7 +348,8 @@ func (it *wireItem) item() (replication.Item, error) {
 		return replication.Item{Usual: u}, u.Validate()
 	}
 	k := it.Key
-	key := &shortline.Key{ID: k.ID, Name: k.Name, Scopes: k.Scopes, Stores: k.Stores, CreatedAt: k.CreatedAt, RevokedAt: k.RevokedAt, ExpiresAt: k.ExpiresAt}
+	key := &shortline.Key{ID: k.ID, Name: k.Name, Scopes: k.Scopes, Stores: k.Stores, CreatedAt: k.CreatedAt,
+		RevokedAt: k.RevokedAt, ExpiresAt: k.ExpiresAt}
 	if _, err := shortline.ParseStoreID(string(k.ID)); err != nil { // the same letters, and no more of them
 		return replication.Item{}, fmt.Errorf("key %w", err)
 	}
@@ -349,11 +361,13 @@ func (it *wireItem) item() (replication.Item, error) {
 
 // encodeResult makes the line that answers the write of that place.
 func encodeResult(write int, res replication.Result, token replication.Token) wireAnswer {
-	out := wireAnswer{Write: write, Token: token.String(), At: res.At, Replayed: res.Replayed, Items: make([]wireResult, len(res.Items))}
+	out := wireAnswer{Write: write, Token: token.String(), At: res.At, Replayed: res.Replayed,
+		Items: make([]wireResult, len(res.Items))}
 	for i, item := range res.Items {
 		out.Items[i] = wireResult{Status: item.Status, Rev: item.Rev, ServiceS: item.ServiceS}
 		if q := item.Queue; q != nil {
-			out.Items[i].Queue = &wireQueueResult{Length: q.Queue.Length, UpdatedAt: q.Queue.UpdatedAt, Rev: q.Queue.Rev,
+			out.Items[i].Queue = &wireQueueResult{Length: q.Queue.Length, UpdatedAt: q.Queue.UpdatedAt,
+				Rev:     q.Queue.Rev,
 				Applied: q.Applied, Reason: q.Reason, Clamped: q.Clamped, Notes: q.Notes}
 		}
 	}
@@ -376,12 +390,14 @@ func (a *wireAnswer) result(items int) (replication.Result, replication.Token, e
 	for i, item := range a.Items {
 		res.Items[i] = replication.ItemResult{Status: item.Status, Rev: item.Rev, ServiceS: item.ServiceS}
 		if q := item.Queue; q != nil {
-			res.Items[i].Queue = &shortline.QueueResult{Queue: shortline.Queue{Length: q.Length, UpdatedAt: q.UpdatedAt, Rev: q.Rev},
+			res.Items[i].Queue = &shortline.QueueResult{Queue: shortline.Queue{Length: q.Length,
+				UpdatedAt: q.UpdatedAt, Rev: q.Rev},
 				Applied: q.Applied, Reason: q.Reason, Clamped: q.Clamped, Notes: q.Notes}
 		}
 		// The handlers look into Queue without asking where the status says that it is there.
 		if (item.Status == replication.StatusQueue) != (item.Queue != nil) || item.Status < replication.StatusCreated {
-			return replication.Result{}, token, fmt.Errorf("result %d has status %d, which does not go with what else it has", i, item.Status)
+			return replication.Result{}, token,
+				fmt.Errorf("result %d has status %d, which does not go with what else it has", i, item.Status)
 		}
 	}
 	return res, token, nil

@@ -85,8 +85,10 @@ func TestRhythmOfTheDay(t *testing.T) {
 		return float64(sum) / float64(len(shops))
 	}
 	hour := func(day time.Time, h float64) float64 { return mean(day.Add(time.Duration(h * float64(time.Hour)))) }
-	night, morning, lull, noon, afternoon := hour(wednesday, 3), hour(wednesday, 8.5), hour(wednesday, 11), hour(wednesday, 13), hour(wednesday, 15.75)
-	t.Logf("means: night %.2f, morning %.2f, eleven %.2f, noon %.2f, afternoon %.2f", night, morning, lull, noon, afternoon)
+	night, morning, lull, noon, afternoon := hour(wednesday, 3), hour(wednesday, 8.5), hour(wednesday, 11),
+		hour(wednesday, 13), hour(wednesday, 15.75)
+	t.Logf("means: night %.2f, morning %.2f, eleven %.2f, noon %.2f, afternoon %.2f",
+		night, morning, lull, noon, afternoon)
 	if night > 0.3 || morning < 3 || morning > 9 || noon < 1.5*lull || noon > morning || afternoon < lull {
 		t.Error("a weekday has not the shape that it should have")
 	}
@@ -133,7 +135,8 @@ func TestFirstReadingIsStationary(t *testing.T) {
 			}
 			a, b := float64(drawn)/n, float64(played)/n
 			if math.Abs(a-b) > 0.1+0.1*a {
-				t.Errorf("%d counters, load %.1f: drawn lengths have mean %.2f, played ones %.2f", s.counters, load, a, b)
+				t.Errorf("%d counters, load %.1f: drawn lengths have mean %.2f, played ones %.2f",
+					s.counters, load, a, b)
 			}
 		}
 	}

@@ -15,7 +15,8 @@ func TestPastFollowsTheModel(t *testing.T) {
 		t.Fatal(err)
 	}
 	all := past.Rollups("a", now.Add(-12*7*24*time.Hour), now.Add(time.Hour))
-	if want := pastWeeks * 7 * 24; len(all) != want || !all[want-1].Hour.Equal(now.Truncate(time.Hour).Add(-time.Hour)) {
+	if want := pastWeeks * 7 * 24; len(all) != want ||
+		!all[want-1].Hour.Equal(now.Truncate(time.Hour).Add(-time.Hour)) {
 		t.Fatalf("%d hours up to %v, want %d", len(all), all[len(all)-1].Hour, want)
 	}
 	var open, closed int64
@@ -23,7 +24,8 @@ func TestPastFollowsTheModel(t *testing.T) {
 		if i > 0 && r.Hour.Sub(all[i-1].Hour) != time.Hour {
 			t.Fatalf("after %v comes %v", all[i-1].Hour, r.Hour)
 		}
-		if r.Samples != readings || int64(r.Min*readings) > r.Sum || int64(r.Max*readings) < r.Sum || r.SumSq*readings < r.Sum*r.Sum {
+		if r.Samples != readings || int64(r.Min*readings) > r.Sum || int64(r.Max*readings) < r.Sum ||
+			r.SumSq*readings < r.Sum*r.Sum {
 			t.Fatalf("%+v", r)
 		}
 		if h := r.Hour.Hour(); h >= 8 && h < 18 {

@@ -58,7 +58,9 @@ func (c Config) Validate() error {
 		v    float64
 	}{{"rate", c.Rate}, {"fill rate", c.FillRate}} {
 		if math.IsNaN(f.v) || math.IsInf(f.v, 0) || f.v < 0 {
-			errs = append(errs, fmt.Errorf("the %s of the simulation is %v, it must be a number of updates a second, or 0 for the default", f.name, f.v))
+			errs = append(errs,
+				fmt.Errorf("the %s of the simulation is %v, it must be a number of updates a second, "+
+					"or 0 for the default", f.name, f.v))
 		}
 	}
 	return errors.Join(errs...)
@@ -244,7 +246,8 @@ func (s *Simulator) deliver(ctx context.Context, batch []*line) bool {
 			level = slog.LevelWarn
 		}
 		pause := time.Duration(float64(wait) * (0.5 + s.rng.Float64()/2))
-		s.cfg.Log.Log(ctx, level, "simulated updates are not taken, trying again", "err", err, "updates", len(updates), "pause", pause)
+		s.cfg.Log.Log(ctx, level, "simulated updates are not taken, trying again", "err", err,
+			"updates", len(updates), "pause", pause)
 		select {
 		case <-ctx.Done():
 			return false

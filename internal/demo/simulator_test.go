@@ -133,7 +133,9 @@ func mustNew(t *testing.T, cfg Config, stores []shortline.Store, submit Submit) 
 func openStores(n int) []shortline.Store {
 	out := make([]shortline.Store, n)
 	for i := range out {
-		out[i] = shortline.Store{ID: shortline.StoreID(fmt.Sprintf("s-%d", i)), Name: "S", Timezone: "Etc/UTC", ServiceS: float64(25 + i%66)}
+		out[i] = shortline.Store{
+			ID: shortline.StoreID(fmt.Sprintf("s-%d", i)), Name: "S", Timezone: "Etc/UTC", ServiceS: float64(25 + i%66),
+		}
 	}
 	return out
 }
@@ -179,7 +181,8 @@ func TestUpdatesAreBoundedSpreadAndReal(t *testing.T) {
 					n.setFail(func(ctx context.Context) error { return wait(ctx, c.delay) })
 				}
 				stores := openStores(6000)
-				sim := mustNew(t, Config{Rate: c.rate, FillRate: 1e5, Now: at(wednesday.Add(8 * time.Hour))}, stores, n.submit)
+				sim := mustNew(t, Config{Rate: c.rate, FillRate: 1e5, Now: at(wednesday.Add(8 * time.Hour))},
+					stores, n.submit)
 				stop := start(t, sim)
 				pass(time.Minute)
 				first := len(n.sent())
@@ -388,7 +391,8 @@ func TestRunIsDeterministic(t *testing.T) {
 	play := func(seed uint64) (out []string) {
 		synctest.Test(t, func(t *testing.T) {
 			var c counter
-			stop := start(t, mustNew(t, Config{Seed: seed, Now: at(wednesday.Add(8 * time.Hour))}, openStores(300), c.submit))
+			stop := start(t,
+				mustNew(t, Config{Seed: seed, Now: at(wednesday.Add(8 * time.Hour))}, openStores(300), c.submit))
 			pass(5*time.Minute + time.Millisecond)
 			stop()
 			for _, s := range c.sent() {

@@ -31,7 +31,8 @@ func TestStoresAreValidAndUnique(t *testing.T) {
 		if !reflect.DeepEqual(*s, again) {
 			t.Errorf("%s: not normalised: %+v", s.ID, *s)
 		}
-		if s.Timezone == "" || s.Hours == "" || s.Brand != Brand || s.Address == nil || s.Address.City == "" || s.Address.Country == "" {
+		if s.Timezone == "" || s.Hours == "" || s.Brand != Brand || s.Address == nil || s.Address.City == "" ||
+			s.Address.Country == "" {
 			t.Errorf("%s: something is missing: %+v", s.ID, *s)
 		}
 		if s.ServiceS < 25 || s.ServiceS > 90 {
@@ -85,7 +86,8 @@ func TestDecodeNamesWhatIsWrong(t *testing.T) {
 	for _, c := range []struct{ table, want string }{
 		{"id,name\n", "columns"},
 		{head + "kc-1,A,x,2,C,,DE,Europe/Berlin,24/7,wifi,30\n", "line 2: lat"},
-		{head + "kc-1,A,1,2,C,,DE,Europe/Berlin,24/7,wifi,30\nkc-2,B,1,2,C,,DE,Europe/Berlin,24/7,wifi,\n", "line 3: service_s"},
+		{head + "kc-1,A,1,2,C,,DE,Europe/Berlin,24/7,wifi,30\nkc-2,B,1,2,C,,DE,Europe/Berlin,24/7,wifi,\n",
+			"line 3: service_s"},
 		{head + "kc-1,A\n", "wrong number of fields"},
 		{"", "EOF"},
 	} {

@@ -16,7 +16,8 @@ import (
 
 // allowed are the licences of what the program contains: those that let it be given on under Apache-2.0. MPL-2.0 binds its own files
 // alone, which stay as they are.
-var allowed = []string{"Apache-2.0", "MIT", "MIT-0", "ISC", "BSD-2-Clause", "BSD-3-Clause", "0BSD", "Unlicense", "MPL-2.0", "CC0-1.0", "Zlib", "BlueOak-1.0.0"}
+var allowed = []string{"Apache-2.0", "MIT", "MIT-0", "ISC", "BSD-2-Clause", "BSD-3-Clause", "0BSD", "Unlicense",
+	"MPL-2.0", "CC0-1.0", "Zlib", "BlueOak-1.0.0"}
 
 // data has modules that are data alone, under a licence that binds that data and not the program that reads it. The
 // record named says what it asks for.
@@ -76,7 +77,9 @@ func licences(t *testing.T, dir string) []string {
 	}
 	for _, e := range entries {
 		name := strings.ToUpper(e.Name())
-		if e.IsDir() || strings.HasSuffix(name, ".GO") || !(strings.HasPrefix(name, "LICEN") || strings.HasPrefix(name, "COPYING") || strings.HasPrefix(name, "UNLICENSE")) {
+		if e.IsDir() || strings.HasSuffix(name, ".GO") ||
+			!(strings.HasPrefix(name, "LICEN") || strings.HasPrefix(name, "COPYING") ||
+				strings.HasPrefix(name, "UNLICENSE")) {
 			continue
 		}
 		text, err := os.ReadFile(filepath.Join(dir, e.Name()))
@@ -104,8 +107,10 @@ func barred(found []string) (bad []string) {
 // The check can fail: it knows a licence that binds what it is linked into.
 func TestLicencesAreToldApart(t *testing.T) {
 	dir := t.TempDir()
-	text := "GNU AFFERO GENERAL PUBLIC LICENSE\nVersion 3, 19 November 2007\n\nThis program is free software: you can redistribute it and/or modify it under the terms of the " +
-		"GNU Affero General Public License as published by the Free Software Foundation, either version 3 of the License, or (at your option) any later version.\n"
+	text := "GNU AFFERO GENERAL PUBLIC LICENSE\nVersion 3, 19 November 2007\n\nThis program is free software: " +
+		"you can redistribute it and/or modify it under the terms of the " +
+		"GNU Affero General Public License as published by the Free Software Foundation, either version 3 of the " +
+		"License, or (at your option) any later version.\n"
 	if err := os.WriteFile(filepath.Join(dir, "LICENSE"), []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}

@@ -128,7 +128,8 @@ func violations(tree fs.FS) (all []string, err error) {
 			return err
 		case d.IsDir():
 			_, nested := fs.Stat(tree, path.Join(p, "go.mod"))
-			if passed || p != "." && nested == nil || slices.Contains([]string{"testdata", "vendor", "node_modules"}, name) {
+			if passed || p != "." && nested == nil ||
+				slices.Contains([]string{"testdata", "vendor", "node_modules"}, name) {
 				return fs.SkipDir
 			}
 			return nil
@@ -175,7 +176,8 @@ func violations(tree fs.FS) (all []string, err error) {
 	})
 	for dir, begin := range undocumented {
 		if begin != "" {
-			say("%s: no package comment beginning %q: say what it is for, what it promises, what it must not know", dir, begin)
+			say("%s: no package comment beginning %q: say what it is for, what it promises, what it must not know",
+				dir, begin)
 		}
 	}
 	slices.Sort(all)
@@ -196,7 +198,8 @@ func importFault(p string, test, known bool, row []string, owners map[string][]s
 			return "nobody imports a command"
 		case folder == "internal/mutants" && !test && dir != "replication/storetest":
 			return "only tests may"
-		case folder != dir && (!test || dir == ".") && known && !slices.Contains(own, folder) && !slices.Contains(own, "*"):
+		case folder != dir && (!test || dir == ".") && known && !slices.Contains(own, folder) &&
+			!slices.Contains(own, "*"):
 			return fmt.Sprintf("%s may import only [%s] of ours", dir, strings.Join(own, ", "))
 		}
 		return ""

@@ -11,7 +11,8 @@ import (
 // scripts/setup installs what is missing or too old, by what the machine has, and fails where that changes nothing: make run then starts
 // one node. Redis stands for all: a PostgreSQL of this machine would be found wherever PATH leads.
 func TestSetup(t *testing.T) {
-	const old, recent = "Redis server v=6.2.14 sha=00000000:0 malloc=libc bits=64", "Redis server v=7.0.15 sha=00000000:0 malloc=libc bits=64"
+	const old, recent = "Redis server v=6.2.14 sha=00000000:0 malloc=libc bits=64", "Redis server v=7.0.15 " +
+		"sha=00000000:0 malloc=libc bits=64"
 	for _, test := range []struct {
 		name, has string // what redis-server says; "": there is none
 		by        string // the program that installs
@@ -21,10 +22,13 @@ func TestSetup(t *testing.T) {
 	}{
 		{name: "there", has: recent, by: "apt-get"},
 		{name: "missing", by: "apt-get", brings: recent, says: []string{"installing redis-server"}},
-		{name: "missing, with Homebrew", by: "brew", brings: recent, says: []string{"installing redis\n", "brew install redis\n"}},
+		{name: "missing, with Homebrew", by: "brew", brings: recent,
+			says: []string{"installing redis\n", "brew install redis\n"}},
 		{name: "too old", has: old, by: "brew", brings: recent, says: []string{"too old: ", "redis-server (6.2.14)"}},
-		{name: "too old for good", has: old, by: "apt-get", brings: old, fails: true, says: []string{"still missing after installing it (too old: ", "7 or newer"}},
-		{name: "missing, and nothing installs", fails: true, says: []string{"missing: a Redis server, 7 or newer", "brew install redis"}},
+		{name: "too old for good", has: old, by: "apt-get", brings: old, fails: true,
+			says: []string{"still missing after installing it (too old: ", "7 or newer"}},
+		{name: "missing, and nothing installs", fails: true,
+			says: []string{"missing: a Redis server, 7 or newer", "brew install redis"}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			bin := t.TempDir()

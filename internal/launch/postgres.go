@@ -194,8 +194,9 @@ func (p Postgres) Reaches(dir string) error {
 			bit = 0o010
 		}
 		if info.Mode().Perm()&bit == 0 {
-			return fmt.Errorf("the user postgres, whom PostgreSQL runs as when this is started by root, may not enter %s: "+
-				"choose a folder elsewhere, or chmod o+x it", dir)
+			return fmt.Errorf(
+				"the user postgres, whom PostgreSQL runs as when this is started by root, may not enter %s: "+
+					"choose a folder elsewhere, or chmod o+x it", dir)
 		}
 		if dir == filepath.Dir(dir) {
 			return nil

@@ -86,7 +86,9 @@ func TestAccount(t *testing.T) {
 }
 
 func TestNewestFirst(t *testing.T) {
-	for path, want := range map[string]int{"/usr/lib/postgresql/9/bin": 9, "/usr/lib/postgresql/15/bin": 15, "/opt/x/bin": 0} {
+	for path, want := range map[string]int{
+		"/usr/lib/postgresql/9/bin": 9, "/usr/lib/postgresql/15/bin": 15, "/opt/x/bin": 0,
+	} {
 		if got := Major(path); got != want {
 			t.Errorf("%s: %d", path, got)
 		}

@@ -45,7 +45,8 @@ func (n *Node) firstKey(ctx context.Context) error {
 	if err := n.feed.Wait(ctx, token); err != nil {
 		return nil // stopped meanwhile
 	}
-	n.log.Info("the first admin key was made; make more with: shortline keys create", "file", filepath.Join(n.cfg.Data, AdminKeyFile))
+	n.log.Info("the first admin key was made; make more with: shortline keys create",
+		"file", filepath.Join(n.cfg.Data, AdminKeyFile))
 	return n.cfg.AdminKey(secret)
 }
 

@@ -38,7 +38,9 @@ func (n *Node) newCache(ctx context.Context, catalog *edge.Catalog) (*rediscache
 	}
 	cfg.Database, cfg.Lineage, cfg.Patient = shortline.StoreID(*n.deployment.Load()), firstLineage, true
 	cfg.CellOf, cfg.MinRev, cfg.Registerer = catalog.CellOf, catalog.Rev, n.registry
-	cfg.DatabaseOf = func(context.Context) (shortline.StoreID, error) { return shortline.StoreID(*n.deployment.Load()), nil }
+	cfg.DatabaseOf = func(context.Context) (shortline.StoreID, error) {
+		return shortline.StoreID(*n.deployment.Load()), nil
+	}
 	return rediscache.New(ctx, cfg, n.store)
 }
 

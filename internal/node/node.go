@@ -198,8 +198,9 @@ func (n *Node) build(ctx context.Context, inFlight int) error {
 	}
 	n.server, err = edge.New(c.Edge, edge.Deps{
 		Catalog: catalog, Feed: n.feed, Writer: n.router, Details: details, Stores: n.store, Rollups: past,
-		View: n.view(), GeoIP: n.findAddr, Notes: n.notes(), Checks: n.checks(), Prepared: n.keyed.Load, Operator: n.operator(),
-		Rates: n.rates(), TLS: public, Audit: n.auditor(), Log: n.log, Metrics: n.registry, Tracing: n.tracing,
+		View: n.view(), GeoIP: n.findAddr, Notes: n.notes(), Checks: n.checks(), Prepared: n.keyed.Load,
+		Operator: n.operator(),
+		Rates:    n.rates(), TLS: public, Audit: n.auditor(), Log: n.log, Metrics: n.registry, Tracing: n.tracing,
 		Streets: n.streets})
 	return err
 }

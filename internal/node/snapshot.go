@@ -81,11 +81,12 @@ func (n *Node) keepSnapshot(ctx context.Context) error {
 	}
 	return replication.NewSnapshotKeeper(n.store, replication.SnapshotKeeperConfig{
 		Path: filepath.Join(n.cfg.Data, snapshotFile),
-		Save: replication.SaveConfig{Deployment: *n.deployment.Load(), Lineage: n.control.lineage, AsOf: func() (at time.Time) {
-			if a := n.feed.Applied(); a != nil {
-				at = a.At
-			}
-			return at
-		}},
+		Save: replication.SaveConfig{Deployment: *n.deployment.Load(), Lineage: n.control.lineage,
+			AsOf: func() (at time.Time) {
+				if a := n.feed.Applied(); a != nil {
+					at = a.At
+				}
+				return at
+			}},
 		Log: n.log, Registerer: n.registry}).Run(ctx)
 }

@@ -31,8 +31,9 @@ const firstPatience = 3 * time.Second
 // primary's node has made the schema. Whatever else is wrong is logged at once, for it may not end by itself.
 func (n *Node) openPatiently(ctx context.Context) (store replication.Store, inFlight int, err error) {
 	if n.cfg.Postgres != "" && sqlite.Holds(n.cfg.Data) {
-		n.log.Warn("the data folder has a database of its own, with its stores and keys, which --postgres does not use; "+
-			"to copy it into PostgreSQL stop the node and run: shortline migrate", "data", n.cfg.Data)
+		n.log.Warn(
+			"the data folder has a database of its own, with its stores and keys, which --postgres does not use; "+
+				"to copy it into PostgreSQL stop the node and run: shortline migrate", "data", n.cfg.Data)
 	}
 	said := map[string]bool{}
 	for began := time.Now(); ; {

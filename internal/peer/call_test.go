@@ -82,7 +82,8 @@ func TestCall(t *testing.T) {
 		}
 	}
 	var why *Refusal
-	if err := mine.Call(ctx, addr, "/nothing", question{"you"}, nil); err == nil || errors.As(err, &why) || !strings.Contains(err.Error(), "404") {
+	if err := mine.Call(ctx, addr, "/nothing", question{"you"}, nil); err == nil || errors.As(err, &why) ||
+		!strings.Contains(err.Error(), "404") {
 		t.Errorf("a path that is not there: %v", err)
 	}
 	if err := mine.Call(context.Background(), addr, "/hello", question{"you"}, nil); err == nil {

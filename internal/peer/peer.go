@@ -85,7 +85,9 @@ func NewTransport(id *pki.Identity) *http.Transport {
 		DialContext:        (&net.Dialer{Timeout: time.Second, KeepAlive: 15 * time.Second}).DialContext,
 		DisableCompression: true,
 		IdleConnTimeout:    90 * time.Second,
-		HTTP2:              &http.HTTP2Config{SendPingTimeout: time.Second, PingTimeout: time.Second, WriteByteTimeout: 5 * time.Second},
+		HTTP2: &http.HTTP2Config{
+			SendPingTimeout: time.Second, PingTimeout: time.Second, WriteByteTimeout: 5 * time.Second,
+		},
 	}
 	if id == nil {
 		t.Protocols.SetUnencryptedHTTP2(true)
@@ -105,7 +107,9 @@ func Scheme(id *pki.Identity) string {
 }
 
 // dialTLS makes a handshake a part of dialing: while it fails, nothing was sent.
-func dialTLS(dial func(ctx context.Context, network, addr string) (net.Conn, error), id *pki.Identity) func(context.Context, string, string) (net.Conn, error) {
+func dialTLS(
+	dial func(ctx context.Context, network, addr string) (net.Conn, error), id *pki.Identity,
+) func(context.Context, string, string) (net.Conn, error) {
 	return func(ctx context.Context, network, addr string) (net.Conn, error) {
 		conn, err := dial(ctx, network, addr)
 		if err != nil {
@@ -189,10 +193,13 @@ func (l *secured) Accept() (net.Conn, error) {
 func NewServer(handler http.Handler, slowest time.Duration, log *slog.Logger) *http.Server {
 	s := &http.Server{
 		Handler: handler, Protocols: new(http.Protocols),
-		ReadHeaderTimeout: 5 * time.Second, ReadTimeout: 30 * time.Second, WriteTimeout: slowest, IdleTimeout: 2 * time.Minute,
+		ReadHeaderTimeout: 5 * time.Second, ReadTimeout: 30 * time.Second, WriteTimeout: slowest,
+		IdleTimeout:    2 * time.Minute,
 		MaxHeaderBytes: 8 << 10,
-		HTTP2:          &http.HTTP2Config{MaxConcurrentStreams: 128, MaxReceiveBufferPerStream: 1 << 20, MaxReceiveBufferPerConnection: 4<<20 - 1},
-		ErrorLog:       slog.NewLogLogger(log.Handler(), slog.LevelDebug),
+		HTTP2: &http.HTTP2Config{
+			MaxConcurrentStreams: 128, MaxReceiveBufferPerStream: 1 << 20, MaxReceiveBufferPerConnection: 4<<20 - 1,
+		},
+		ErrorLog: slog.NewLogLogger(log.Handler(), slog.LevelDebug),
 	}
 	s.Protocols.SetUnencryptedHTTP2(true)
 	s.Protocols.SetHTTP2(true)

@@ -57,7 +57,8 @@ func (k Keys) Fits(signature []byte, sum func(key []byte) []byte) (key []byte, o
 }
 
 // ErrNoKey says that nodes were to talk to each other without a secret in common.
-var ErrNoKey = fmt.Errorf("--cluster-key is missing or shorter than %d bytes; give every node of the cluster the same random one", MinKey)
+var ErrNoKey = fmt.Errorf(
+	"--cluster-key is missing or shorter than %d bytes; give every node of the cluster the same random one", MinKey)
 
 // Signer signs requests to other nodes. Its nonces are a random name and a counter, so that a receiver can tell a replay
 // with a window for each sender instead of a list of everything it has seen.
@@ -92,7 +93,8 @@ func (s *Signer) Sign(r *http.Request, body []byte, hop int, now time.Time) {
 // MAC covers everything that a receiver acts on. Each part goes in with its length, so that no two requests are alike.
 func MAC(key []byte, r *http.Request) []byte {
 	sum := hmac.New(sha256.New, key)
-	for _, part := range []string{"shortline peer request", r.Method, r.URL.RequestURI(), r.Header.Get(HeaderVersion), r.Header.Get(HeaderHop),
+	for _, part := range []string{"shortline peer request", r.Method, r.URL.RequestURI(), r.Header.Get(HeaderVersion),
+		r.Header.Get(HeaderHop),
 		r.Header.Get(HeaderTime), r.Header.Get(HeaderNonce), r.Header.Get(HeaderDigest)} {
 		var n [8]byte
 		binary.BigEndian.PutUint64(n[:], uint64(len(part)))
@@ -131,7 +133,9 @@ func (v *Verifier) Verify(r *http.Request) (Request, *Refusal) {
 	var req Request
 	got, err := hex.DecodeString(r.Header.Get(HeaderSignature))
 	if _, ok := v.keys.Fits(got, func(key []byte) []byte { return MAC(key, r) }); err != nil || !ok {
-		return req, &Refusal{Unauthorized, "the signature does not fit; --cluster-key must be the same on every node of the cluster"}
+		return req, &Refusal{
+			Unauthorized, "the signature does not fit; --cluster-key must be the same on every node of the cluster",
+		}
 	}
 	bad := func(name string) (Request, *Refusal) {
 		return req, &Refusal{Malformed, "the header " + name + " cannot be read"}
@@ -142,15 +146,21 @@ func (v *Verifier) Verify(r *http.Request) (Request, *Refusal) {
 	}
 	now := v.now()
 	if skew := now.Sub(time.UnixMilli(ms)); skew > Skew || skew < -Skew {
-		return req, &Refusal{Skewed, fmt.Sprintf("this node's clock is %v ahead of the sender's; at most %v either way is allowed, set the clocks by NTP",
-			skew.Round(time.Millisecond), Skew)}
+		return req,
+			&Refusal{Skewed,
+				fmt.Sprintf("this node's clock is %v ahead of the sender's; at most %v either way is allowed, "+
+					"set the clocks by NTP",
+					skew.Round(time.Millisecond), Skew)}
 	}
 	var needs int
 	if req.Version, needs, err = twoNumbers(r.Header.Get(HeaderVersion)); err != nil {
 		return bad(HeaderVersion)
 	}
 	if needs > Version {
-		return req, &Refusal{TooNew, fmt.Sprintf("the sender needs version %d between nodes and this node speaks %d; upgrade this node", needs, Version)}
+		return req, &Refusal{
+			TooNew, fmt.Sprintf("the sender needs version %d between nodes and this node speaks %d; upgrade this node",
+				needs, Version),
+		}
 	}
 	if req.Hop, err = strconv.Atoi(r.Header.Get(HeaderHop)); err != nil {
 		return bad(HeaderHop)
@@ -191,8 +201,10 @@ const (
 )
 
 var (
-	errReplay      = errors.New("this request was here before, or is far behind later ones of its sender; send it again with a new nonce")
-	errManySenders = fmt.Errorf("more than %d senders in %v; is a node restarting in a loop?", maxReplaySenders, replayMemory)
+	errReplay = errors.New(
+		"this request was here before, or is far behind later ones of its sender; send it again with a new nonce")
+	errManySenders = fmt.Errorf("more than %d senders in %v; is a node restarting in a loop?",
+		maxReplaySenders, replayMemory)
 )
 
 // replayGuard remembers which nonces it has seen: a bit each, for the latest of each sender. It takes 1 KiB a sender.

@@ -11,7 +11,8 @@ func TestReplayGuard(t *testing.T) {
 	var g replayGuard
 	now := time.Now()
 	seen := map[uint64]bool{}
-	for _, c := range []uint64{5, 4, 6, 5, 1, 100, 64, 65, 63, 64, 8191, 8192, 8193, 8000, 8000, 100, 100_000, 8193, 100_000 - replayWindow, 100_000 - replayWindow + 1, 0} {
+	for _, c := range []uint64{5, 4, 6, 5, 1, 100, 64, 65, 63, 64, 8191, 8192, 8193, 8000, 8000, 100, 100_000, 8193,
+		100_000 - replayWindow, 100_000 - replayWindow + 1, 0} {
 		tooOld := seen[100_000] && c <= 100_000-replayWindow
 		if err := g.admit("s", c, now); (err == nil) != (!seen[c] && !tooOld) {
 			t.Errorf("counter %d: %v", c, err)

@@ -75,7 +75,8 @@ func TestCallOverTLS(t *testing.T) {
 		t.Fatal(err, acted)
 	}
 	var why *Refusal
-	if err := call("another key of some length", member(t, ours, "shop")); !errors.As(err, &why) || why.Kind != Unauthorized {
+	if err := call("another key of some length", member(t, ours, "shop")); !errors.As(err, &why) ||
+		why.Kind != Unauthorized {
 		t.Errorf("the certificate without the key: %v", err)
 	}
 	if err := call(testKey, nil); err == nil || errors.As(err, &why) && why.Kind != Unauthorized {
@@ -109,7 +110,9 @@ func refusedByOthers(t *testing.T, trusted *pki.Authority) *pki.Identity {
 		t.Fatal(err)
 	}
 	cert, key, err := other.Issue(pki.Name{Region: "us", Node: "n"}, time.Hour, time.Now())
-	f := pki.Files{CA: filepath.Join(dir, "ca.pem"), Cert: filepath.Join(dir, "cert.pem"), Key: filepath.Join(dir, "key.pem")}
+	f := pki.Files{
+		CA: filepath.Join(dir, "ca.pem"), Cert: filepath.Join(dir, "cert.pem"), Key: filepath.Join(dir, "key.pem"),
+	}
 	both := append(append([]byte(nil), trusted.Trusted()...), other.Trusted()...)
 	for path, text := range map[string][]byte{f.CA: both, f.Cert: cert, f.Key: key} {
 		err = errors.Join(err, durable.WriteFile(path, text))

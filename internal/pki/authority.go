@@ -46,7 +46,8 @@ const maxEnded = 8
 const backdate = time.Hour
 
 // ErrRotating says that a rotation was begun and is not finished.
-var ErrRotating = errors.New("a rotation is open: give every node a new certificate and the new " + BundleFile + ", then finish it")
+var ErrRotating = errors.New("a rotation is open: give every node a new certificate and the new " + BundleFile +
+	", then finish it")
 
 // Authority makes certificates. It is a folder, to be kept off the nodes.
 type Authority struct {
@@ -102,7 +103,11 @@ func Open(dir string) (*Authority, error) {
 	if a.trusted, a.ended, err = readBundle(filepath.Join(dir, BundleFile)); err != nil {
 		return nil, err
 	}
-	if public, ok := a.key.Public().(interface{ Equal(crypto.PublicKey) bool }); !ok || !public.Equal(a.trusted[0].PublicKey) {
+	if public, ok := a.key.Public().(interface {
+		Equal(
+			crypto.PublicKey,
+		) bool
+	}); !ok || !public.Equal(a.trusted[0].PublicKey) {
 		return nil, fmt.Errorf("the key in %s is not that of the first certificate in %s", keyFile, BundleFile)
 	}
 	if len(a.trusted[0].URIs) != 1 || a.trusted[0].URIs[0].Scheme != scheme {
@@ -166,7 +171,8 @@ func (a *Authority) Finish(now time.Time) error {
 		return nil
 	}
 	if err := a.Revoke(nil, ListLife, now); err != nil {
-		return fmt.Errorf("the old authority has ended, and there is no list of revoked certificates of the new one yet; make it with shortline ca revoke: %w", err)
+		return fmt.Errorf("the old authority has ended, and there is no list of revoked certificates of the new one "+
+			"yet; make it with shortline ca revoke: %w", err)
 	}
 	return nil
 }
@@ -183,9 +189,13 @@ func (a *Authority) Issue(name Name, life time.Duration, now time.Time) (cert, k
 		return nil, nil, err
 	}
 	template := &x509.Certificate{
-		SerialNumber: serial(), Subject: pkix.Name{CommonName: name.Region + "/" + name.Node, Organization: []string{"Shortline " + a.Deployment}},
-		URIs: []*url.URL{name.URI()}, NotBefore: now.Add(-backdate), NotAfter: now.Add(life), BasicConstraintsValid: true,
-		KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth, x509.ExtKeyUsageServerAuth},
+		SerialNumber: serial(), Subject: pkix.Name{
+			CommonName: name.Region + "/" + name.Node, Organization: []string{"Shortline " + a.Deployment},
+		},
+		URIs: []*url.URL{name.URI()}, NotBefore: now.Add(-backdate), NotAfter: now.Add(life),
+		BasicConstraintsValid: true,
+		KeyUsage:              x509.KeyUsageDigitalSignature,
+		ExtKeyUsage:           []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth, x509.ExtKeyUsageServerAuth},
 	}
 	if end := a.trusted[0].NotAfter; template.NotAfter.After(end) {
 		template.NotAfter = end
@@ -217,8 +227,12 @@ func (a *Authority) newRoot(now time.Time) (crypto.Signer, *x509.Certificate, er
 		return nil, nil, err
 	}
 	template := &x509.Certificate{
-		SerialNumber: serial(), Subject: pkix.Name{CommonName: "Shortline " + a.Deployment + " authority " + now.UTC().Format("2006-01-02 15:04:05")},
-		URIs: []*url.URL{{Scheme: scheme, Host: a.Deployment}}, NotBefore: now.Add(-backdate), NotAfter: now.Add(AuthorityLife),
+		SerialNumber: serial(),
+		Subject: pkix.Name{
+			CommonName: "Shortline " + a.Deployment + " authority " + now.UTC().Format("2006-01-02 15:04:05"),
+		},
+		URIs: []*url.URL{{Scheme: scheme, Host: a.Deployment}}, NotBefore: now.Add(-backdate),
+		NotAfter:              now.Add(AuthorityLife),
 		BasicConstraintsValid: true, IsCA: true, MaxPathLen: 1, KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageCRLSign,
 	}
 	der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)

@@ -106,8 +106,11 @@ func (i *Identity) Name() Name { return i.files.get().name }
 
 // Server is for listeners: whoever connects must show a certificate of the deployment. protocols are for ALPN.
 func (i *Identity) Server(protocols ...string) *tls.Config {
-	return &tls.Config{MinVersion: tls.VersionTLS13, NextProtos: protocols, ClientAuth: tls.RequireAnyClientCert, SessionTicketsDisabled: true,
-		GetCertificate:   func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return &i.files.get().cert, nil },
+	return &tls.Config{MinVersion: tls.VersionTLS13, NextProtos: protocols, ClientAuth: tls.RequireAnyClientCert,
+		SessionTicketsDisabled: true,
+		GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) {
+			return &i.files.get().cert, nil
+		},
 		VerifyConnection: i.verify("")}
 }
 
@@ -115,9 +118,11 @@ func (i *Identity) Server(protocols ...string) *tls.Config {
 // reached through proxies and translated addresses is usual.
 func (i *Identity) Client(region string, protocols ...string) *tls.Config {
 	return &tls.Config{MinVersion: tls.VersionTLS13, NextProtos: protocols, ServerName: "shortline",
-		InsecureSkipVerify:   true, // the name is in the URI, and VerifyConnection looks at all the rest
-		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &i.files.get().cert, nil },
-		VerifyConnection:     i.verify(region)}
+		InsecureSkipVerify: true, // the name is in the URI, and VerifyConnection looks at all the rest
+		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
+			return &i.files.get().cert, nil
+		},
+		VerifyConnection: i.verify(region)}
 }
 
 func (i *Identity) verify(region string) func(tls.ConnectionState) error {
@@ -136,7 +141,9 @@ func (i *Identity) judge(roots *x509.CertPool, chain []*x509.Certificate, region
 	for _, c := range chain[1:] {
 		between.AddCert(c)
 	}
-	if _, err := chain[0].Verify(x509.VerifyOptions{Roots: roots, Intermediates: between, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny}}); err != nil {
+	if _, err := chain[0].Verify(x509.VerifyOptions{
+		Roots: roots, Intermediates: between, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny},
+	}); err != nil {
 		return Name{}, fmt.Errorf("%w; see shortline ca --help", err)
 	}
 	if lists := i.revoked(); lists != nil {
@@ -163,7 +170,9 @@ type ServerPair struct{ files *reloaded[tls.Certificate] }
 
 // LoadServerPair reads a certificate with those between it and an authority, and its key, both PEM.
 func LoadServerPair(cert, key string, log *slog.Logger) (*ServerPair, error) {
-	files, err := newReloaded([]string{cert, key}, log, func() (tls.Certificate, error) { return tls.LoadX509KeyPair(cert, key) })
+	files, err := newReloaded([]string{cert, key}, log, func() (tls.Certificate, error) {
+		return tls.LoadX509KeyPair(cert, key)
+	})
 	if err != nil {
 		return nil, err
 	}

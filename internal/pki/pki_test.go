@@ -98,7 +98,8 @@ func TestOnlyMembersMeet(t *testing.T) {
 	ours, others := authority(t, "Shop"), authority(t, "shop")
 	now := time.Now()
 	good := identity(t, files(t, ours, "us", "n1", now), "shop")
-	if c, s := meet(identity(t, files(t, ours, "eu", "n2", now), "SHOP").Client("us"), good.Server("h2")); c != nil || s != nil {
+	if c, s := meet(identity(t, files(t, ours, "eu", "n2", now), "SHOP").Client("us"), good.Server("h2")); c != nil ||
+		s != nil {
 		t.Fatal(c, s)
 	}
 	bare := func(certs ...tls.Certificate) *tls.Config {
@@ -137,16 +138,24 @@ func TestOnlyMembersMeet(t *testing.T) {
 		client, server *tls.Config
 		says           string
 	}{
-		"no certificate":             {client: bare(), server: good.Server("h2"), says: "client didn't provide a certificate"},
-		"of another authority":       {client: bare(strange), server: good.Server("h2"), says: "unknown authority"},
-		"out of its time":            {client: bare(expired), server: good.Server("h2"), says: "expired"},
-		"no name of a node":          {client: bare(nameless()), server: good.Server("h2"), says: "spiffe://"},
-		"TLS 1.2":                    {client: &tls.Config{InsecureSkipVerify: true, MaxVersion: tls.VersionTLS12}, server: good.Server("h2"), says: "version"},
-		"a server of other":          {client: good.Client(""), server: &tls.Config{Certificates: []tls.Certificate{strange}}, says: "unknown authority"},
-		"a server of another region": {client: good.Client("ap"), server: good.Server("h2"), says: "of the region us, not of ap"},
-		"another deployment's name": {client: (&Identity{deployment: "shop2", files: identity(t, elsewhere, "shop").files}).Client(""), server: good.Server("h2"),
+		"no certificate": {client: bare(), server: good.Server("h2"),
+			says: "client didn't provide a certificate"},
+		"of another authority": {client: bare(strange), server: good.Server("h2"), says: "unknown authority"},
+		"out of its time":      {client: bare(expired), server: good.Server("h2"), says: "expired"},
+		"no name of a node":    {client: bare(nameless()), server: good.Server("h2"), says: "spiffe://"},
+		"TLS 1.2": {client: &tls.Config{InsecureSkipVerify: true, MaxVersion: tls.VersionTLS12},
+			server: good.Server("h2"), says: "version"},
+		"a server of other": {client: good.Client(""),
+			server: &tls.Config{Certificates: []tls.Certificate{strange}}, says: "unknown authority"},
+		"a server of another region": {client: good.Client("ap"), server: good.Server("h2"),
+			says: "of the region us, not of ap"},
+		"another deployment's name": {client: (&Identity{
+			deployment: "shop2", files: identity(t, elsewhere, "shop").files,
+		}).Client(""), server: good.Server("h2"),
 			says: "of the deployment shop, not of shop2"},
-		"another deployment's name at the server": {client: good.Client(""), server: (&Identity{deployment: "shop2", files: good.files}).Server("h2"), says: "of the deployment shop, not of shop2"},
+		"another deployment's name at the server": {client: good.Client(""),
+			server: (&Identity{deployment: "shop2", files: good.files}).Server("h2"),
+			says:   "of the deployment shop, not of shop2"},
 	} {
 		c, s := meet(test.client, test.server)
 		if c == nil {
@@ -167,15 +176,17 @@ func TestLoadRefuses(t *testing.T) {
 		deployment, region string
 		says               string
 	}{
-		"another region":      {good, "shop", "eu", "of the region us, not of eu"},
-		"another deployment":  {good, "shopping", "us", "not of shopping"},
-		"another authority":   {Files{CA: other.CA, Cert: good.Cert, Key: good.Key}, "shop", "us", "unknown authority"},
-		"another key":         {Files{CA: good.CA, Cert: good.Cert, Key: other.Key}, "shop", "us", "does not match"},
-		"an expired one":      {files(t, ours, "us", "n1", time.Now().Add(-48*time.Hour)), "shop", "us", "expired"},
-		"a file that is none": {Files{CA: good.Key, Cert: good.Cert, Key: good.Key}, "shop", "us", "no certificate in PEM form"},
-		"a file that is not":  {Files{CA: good.CA, Cert: good.Cert + "x", Key: good.Key}, "shop", "us", "no such file"},
+		"another region":     {good, "shop", "eu", "of the region us, not of eu"},
+		"another deployment": {good, "shopping", "us", "not of shopping"},
+		"another authority":  {Files{CA: other.CA, Cert: good.Cert, Key: good.Key}, "shop", "us", "unknown authority"},
+		"another key":        {Files{CA: good.CA, Cert: good.Cert, Key: other.Key}, "shop", "us", "does not match"},
+		"an expired one":     {files(t, ours, "us", "n1", time.Now().Add(-48*time.Hour)), "shop", "us", "expired"},
+		"a file that is none": {Files{CA: good.Key, Cert: good.Cert, Key: good.Key}, "shop", "us",
+			"no certificate in PEM form"},
+		"a file that is not": {Files{CA: good.CA, Cert: good.Cert + "x", Key: good.Key}, "shop", "us", "no such file"},
 	} {
-		if _, err := Load(test.files, test.deployment, test.region, quiet); err == nil || !strings.Contains(err.Error(), test.says) {
+		if _, err := Load(test.files, test.deployment, test.region, quiet); err == nil ||
+			!strings.Contains(err.Error(), test.says) {
 			t.Errorf("%s: %v, want %q", name, err, test.says)
 		}
 	}
@@ -227,7 +238,8 @@ func TestRotation(t *testing.T) {
 		t.Fatal("the new certificate was not read")
 	}
 	reach("one node has a new certificate, the other neither that nor the new authority")
-	if err := durable.WriteFile(one.CA, bundle[:bytes.Index(bundle, []byte("-----END CERTIFICATE-----"))+26]); err != nil {
+	if err := durable.WriteFile(one.CA,
+		bundle[:bytes.Index(bundle, []byte("-----END CERTIFICATE-----"))+26]); err != nil {
 		t.Fatal(err)
 	}
 	if c, _ := meet(b.now().Client(""), a.now().Server("h2")); c == nil {
@@ -283,7 +295,9 @@ func TestSecretsAreForTheOwnerAlone(t *testing.T) {
 		t.Fatal(err)
 	}
 	f := files(t, a, "us", "n1", time.Now())
-	for _, path := range []string{filepath.Join(a.dir, keyFile), filepath.Join(a.dir, BundleFile), filepath.Join(a.dir, crossFile), f.Key} {
+	for _, path := range []string{
+		filepath.Join(a.dir, keyFile), filepath.Join(a.dir, BundleFile), filepath.Join(a.dir, crossFile), f.Key,
+	} {
 		if info, err := os.Stat(path); err != nil || info.Mode().Perm() != 0o600 {
 			t.Errorf("%s: %v, %v", path, info.Mode(), err)
 		}

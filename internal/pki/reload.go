@@ -84,7 +84,8 @@ func same(a, b []stamp) bool {
 		if (a[i].file == nil) != (b[i].file == nil) {
 			return false
 		}
-		if a[i].file != nil && (a[i].size != b[i].size || !a[i].modified.Equal(b[i].modified) || !os.SameFile(a[i].file, b[i].file)) {
+		if a[i].file != nil &&
+			(a[i].size != b[i].size || !a[i].modified.Equal(b[i].modified) || !os.SameFile(a[i].file, b[i].file)) {
 			return false
 		}
 	}

@@ -32,7 +32,9 @@ var ErrRevoked = errors.New("the certificate is revoked")
 type revocations []*x509.RevocationList
 
 // readRevocations reads lists that authorities have signed. After before, which is in force, they must be no older and not at their end.
-func readRevocations(path string, authorities []*x509.Certificate, before revocations, now time.Time) (revocations, error) {
+func readRevocations(
+	path string, authorities []*x509.Certificate, before revocations, now time.Time,
+) (revocations, error) {
 	text, err := os.ReadFile(path)
 	if err != nil {
 		return nil, fmt.Errorf("read the revoked certificates: %w", err)
@@ -73,7 +75,8 @@ func parseRevocations(text []byte) (all revocations, err error) {
 // suits tells why a list must not be used.
 func suits(l *x509.RevocationList, authorities []*x509.Certificate, before revocations, now time.Time) error {
 	if !slices.ContainsFunc(authorities, func(ca *x509.Certificate) bool { return l.CheckSignatureFrom(ca) == nil }) {
-		return fmt.Errorf("the list of %s is not signed by an authority that is trusted here; copy ca.pem and then crl.pem from the authority's folder", l.Issuer)
+		return fmt.Errorf("the list of %s is not signed by an authority that is trusted here; copy ca.pem and then "+
+			"crl.pem from the authority's folder", l.Issuer)
 	}
 	extensions := slices.Clone(l.Extensions)
 	for _, e := range l.RevokedCertificateEntries {
@@ -91,9 +94,11 @@ func suits(l *x509.RevocationList, authorities []*x509.Certificate, before revoc
 		switch {
 		case !sameAuthority(l.RawIssuer, l.AuthorityKeyId, old.RawIssuer, old.AuthorityKeyId):
 		case l.Number != nil && old.Number != nil && l.Number.Cmp(old.Number) < 0:
-			return fmt.Errorf("the list of %s has the number %s, and number %s is in force", l.Issuer, l.Number, old.Number)
+			return fmt.Errorf("the list of %s has the number %s, and number %s is in force",
+				l.Issuer, l.Number, old.Number)
 		case l.ThisUpdate.Before(old.ThisUpdate):
-			return fmt.Errorf("the list of %s is of %s, and one of %s is in force", l.Issuer, l.ThisUpdate, old.ThisUpdate)
+			return fmt.Errorf("the list of %s is of %s, and one of %s is in force",
+				l.Issuer, l.ThisUpdate, old.ThisUpdate)
 		}
 	}
 	return nil
@@ -113,7 +118,8 @@ func (r revocations) refuse(chain []*x509.Certificate) error {
 			}
 			for i := range l.RevokedCertificateEntries {
 				if e := &l.RevokedCertificateEntries[i]; e.SerialNumber.Cmp(c.SerialNumber) == 0 {
-					return fmt.Errorf("%w: number %x of %s, on %s", ErrRevoked, c.SerialNumber, c.Subject, e.RevocationTime.UTC().Format(time.DateOnly))
+					return fmt.Errorf("%w: number %x of %s, on %s",
+						ErrRevoked, c.SerialNumber, c.Subject, e.RevocationTime.UTC().Format(time.DateOnly))
 				}
 			}
 		}
@@ -231,8 +237,9 @@ func (a *Authority) Revoke(serials []*big.Int, life time.Duration, now time.Time
 			entries = append(entries, x509.RevocationListEntry{SerialNumber: s, RevocationTime: now})
 		}
 	}
-	der, err := x509.CreateRevocationList(rand.Reader, &x509.RevocationList{Number: number, ThisUpdate: now, NextUpdate: now.Add(life),
-		RevokedCertificateEntries: entries}, a.trusted[0], a.key)
+	der, err := x509.CreateRevocationList(rand.Reader,
+		&x509.RevocationList{Number: number, ThisUpdate: now, NextUpdate: now.Add(life),
+			RevokedCertificateEntries: entries}, a.trusted[0], a.key)
 	if err != nil {
 		return fmt.Errorf("sign the list of revoked certificates: %w", err)
 	}
@@ -253,7 +260,9 @@ func (a *Authority) Serial(path string) (*big.Int, error) {
 	case c.CheckSignatureFrom(a.trusted[0]) == nil:
 		return c.SerialNumber, nil
 	case len(a.trusted) > 1 && c.CheckSignatureFrom(a.trusted[1]) == nil:
-		return nil, fmt.Errorf("%s was issued by the authority before this one: it is refused once the rotation is finished", path)
+		return nil,
+			fmt.Errorf("%s was issued by the authority before this one: it is refused once the rotation is finished",
+				path)
 	}
 	return nil, fmt.Errorf("%s was not issued by this authority", path)
 }

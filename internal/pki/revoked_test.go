@@ -56,7 +56,8 @@ func revoke(t *testing.T, a *Authority, certs ...string) {
 func TestRevokedAreRefused(t *testing.T) {
 	ours := authority(t, "shop")
 	revoke(t, ours)
-	us, eu, ap := listed(t, ours, files(t, ours, "us", "n1", time.Now())), files(t, ours, "eu", "n2", time.Now()), files(t, ours, "ap", "n3", time.Now())
+	us, eu, ap := listed(t, ours, files(t, ours, "us", "n1", time.Now())), files(t, ours, "eu", "n2", time.Now()),
+		files(t, ours, "ap", "n3", time.Now())
 	a, b, c := identity(t, us, "shop"), identity(t, eu, "shop"), identity(t, ap, "shop")
 	if x, y := meet(b.Client(""), a.Server("h2")); x != nil || y != nil {
 		t.Fatal(x, y)
@@ -205,7 +206,9 @@ func TestListsThatMustNotBeUsed(t *testing.T) {
 			l.ThisUpdate, l.NextUpdate = time.Now().Add(-2*time.Hour), time.Now().Add(-time.Hour)
 		}), "ended"},
 		"one of some of them": {signed(func(l *x509.RevocationList) {
-			l.ExtraExtensions = []pkix.Extension{{Id: asn1.ObjectIdentifier{2, 5, 29, 28}, Critical: true, Value: []byte{0x30, 0}}}
+			l.ExtraExtensions = []pkix.Extension{
+				{Id: asn1.ObjectIdentifier{2, 5, 29, 28}, Critical: true, Value: []byte{0x30, 0}},
+			}
 		}), "critical extension 2.5.29.28"},
 		"a certificate, and no list": {ours.Trusted(), "no list"},
 	} {
@@ -226,7 +229,8 @@ func TestListsThatMustNotBeUsed(t *testing.T) {
 	}
 	revoke(t, ours)
 	publish(t, ours, us)
-	if x, y := meet(b.Client(""), a.now().Server("h2")); x == nil || !errors.Is(y, ErrRevoked) || a.ListExpires().Before(time.Now()) {
+	if x, y := meet(b.Client(""), a.now().Server("h2")); x == nil || !errors.Is(y, ErrRevoked) ||
+		a.ListExpires().Before(time.Now()) {
 		t.Errorf("the next list: %v, %v, %v", x, y, a.ListExpires())
 	}
 }
@@ -292,7 +296,8 @@ func TestListsOverRotations(t *testing.T) {
 			t.Fatal(err)
 		}
 		identity(t, us, "shop")
-		if lists, err := ours.revocations(); err != nil || len(lists) != 1 || lists[0].CheckSignatureFrom(ours.trusted[0]) != nil {
+		if lists, err := ours.revocations(); err != nil || len(lists) != 1 ||
+			lists[0].CheckSignatureFrom(ours.trusted[0]) != nil {
 			t.Fatalf("after a rotation the authority has %v, %v", lists, err)
 		}
 	}

@@ -28,7 +28,8 @@ type Input struct {
 // Preset returns a starting point. Small is day one: 10,000 stores and 1,000,000 people connected. Large is 500 M events a day
 // at 100 reads a write, kept 5 years.
 func Preset(name string) (Input, error) {
-	in := Input{Stores: 10_000, People: 1_000_000, Follows: 5, SearchesPerH: 6, UpdateEveryS: 60, Peak: 2, Regions: 3, RegionsLost: 1,
+	in := Input{Stores: 10_000, People: 1_000_000, Follows: 5, SearchesPerH: 6, UpdateEveryS: 60, Peak: 2,
+		Regions: 3, RegionsLost: 1,
 		KeptYears: 2, RoundTripS: 0.082, Availability: 99.9, OutagesPerYear: 2}
 	switch name {
 	case "small":
@@ -67,16 +68,20 @@ func (in Input) Validate() error {
 	bound("events-per-day", in.EventsPerDay, 0, 1e12, "updates a day of all stores together")
 	bound("outages-per-year", in.OutagesPerYear, 0, 1000, "outages of one region")
 	if !(in.Availability > 0 && in.Availability < 100) {
-		faults = append(faults, fmt.Errorf("--region-availability %g: per cent, more than 0 and less than 100, such as 99.9", in.Availability))
+		faults = append(faults,
+			fmt.Errorf("--region-availability %g: per cent, more than 0 and less than 100, such as 99.9",
+				in.Availability))
 	}
 	switch {
 	case in.EventsPerDay > 0 && in.UpdateEveryS > 0:
-		faults = append(faults, errors.New("give --update-every or --events-per-day, not both: each says how many updates there are"))
+		faults = append(faults,
+			errors.New("give --update-every or --events-per-day, not both: each says how many updates there are"))
 	case in.EventsPerDay == 0:
 		bound("update-every", in.UpdateEveryS, 0.1, 30*86400, "seconds between two updates of one store")
 	}
 	if in.RegionsLost >= in.Regions && in.Regions >= 1 && in.RegionsLost <= 15 {
-		faults = append(faults, fmt.Errorf("--regions-lost %g of %g: one region has to stay", in.RegionsLost, in.Regions))
+		faults = append(faults,
+			fmt.Errorf("--regions-lost %g of %g: one region has to stay", in.RegionsLost, in.Regions))
 	}
 	return errors.Join(faults...)
 }

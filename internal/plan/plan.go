@@ -61,7 +61,10 @@ func New(in Input, figures []Figure, prices *Prices) (*Plan, error) {
 	if err := in.Validate(); err != nil {
 		return nil, err
 	}
-	c := &calculation{world: world{}, prices: prices, plan: &Plan{Input: in.figures(), Figures: figures, PricesOf: prices.Date, PricesFrom: prices.Source, Warnings: []string{}}}
+	c := &calculation{
+		world: world{}, prices: prices, plan: &Plan{Input: in.figures(), Figures: figures, PricesOf: prices.Date,
+			PricesFrom: prices.Source, Warnings: []string{}},
+	}
 	for _, f := range append(append(c.plan.Input, figures...), prices.figures()...) {
 		u, err := parseUnit(f.Unit)
 		if err != nil {
@@ -87,13 +90,16 @@ func (in Input) figures() []Figure {
 		archive = 1
 	}
 	fs := []Figure{
-		{Name: "stores", Value: in.Stores, Unit: "1"}, {Name: "people", Value: in.People, Unit: "1", What: "connected at once, busiest"},
+		{Name: "stores", Value: in.Stores, Unit: "1"},
+		{Name: "people", Value: in.People, Unit: "1", What: "connected at once, busiest"},
 		{Name: "follows", Value: in.Follows, Unit: "1", What: "stores that a person follows"},
 		{Name: "searches_per_hour", Value: in.SearchesPerH, Unit: "1/h", What: "of a connected person"},
 		{Name: "reads_per_write", Value: in.ReadsPerWrite, Unit: "1", What: "beside those"},
 		{Name: "peak", Value: in.Peak, Unit: "1", What: "busiest hour over the mean"},
-		{Name: "regions", Value: in.Regions, Unit: "1"}, {Name: "regions_lost", Value: in.RegionsLost, Unit: "1", What: "while the others bear everything"},
-		{Name: "voters", Value: voters, Unit: "1", What: "one a region; the third of two is a witness"}, {Name: "witnesses", Value: witnesses, Unit: "1"},
+		{Name: "regions", Value: in.Regions, Unit: "1"},
+		{Name: "regions_lost", Value: in.RegionsLost, Unit: "1", What: "while the others bear everything"},
+		{Name: "voters", Value: voters, Unit: "1", What: "one a region; the third of two is a witness"},
+		{Name: "witnesses", Value: witnesses, Unit: "1"},
 		{Name: "keep_years", Value: in.KeptYears, Unit: "year", What: "of hourly history"},
 		{Name: "archive_events", Value: archive, Unit: "1", What: "1: every update is kept that long in a bucket, too"},
 		{Name: "round_trip", Value: in.RoundTripS, Unit: "s", What: "to the nearest standby"},
@@ -101,9 +107,12 @@ func (in Input) figures() []Figure {
 		{Name: "outages_per_year", Value: in.OutagesPerYear, Unit: "1/year", What: "of a region"},
 	}
 	if in.EventsPerDay > 0 {
-		fs = append(fs, Figure{Name: "events_per_day", Value: in.EventsPerDay, Unit: "1/day", What: "updates of all stores"})
+		fs = append(fs,
+			Figure{Name: "events_per_day", Value: in.EventsPerDay, Unit: "1/day", What: "updates of all stores"})
 	} else {
-		fs = append(fs, Figure{Name: "update_every", Value: in.UpdateEveryS, Unit: "s", What: "between two updates of a store, mean"})
+		fs = append(fs, Figure{
+			Name: "update_every", Value: in.UpdateEveryS, Unit: "s", What: "between two updates of a store, mean",
+		})
 	}
 	for i := range fs {
 		fs[i].Source, fs[i].Kind = "given", "input"
@@ -113,10 +122,13 @@ func (in Input) figures() []Figure {
 
 func (p *Prices) figures() []Figure {
 	return []Figure{
-		{Name: "witness_usd_hour", Value: p.WitnessUSDHour, Unit: "USD/h"}, {Name: "volume_usd_gib", Value: p.VolumeUSDGiBMonth, Unit: "USD/GiB/month"},
+		{Name: "witness_usd_hour", Value: p.WitnessUSDHour, Unit: "USD/h"},
+		{Name: "volume_usd_gib", Value: p.VolumeUSDGiBMonth, Unit: "USD/GiB/month"},
 		{Name: "bucket_usd_gb", Value: p.BucketUSDGBMonth, Unit: "USD/GB/month"},
-		{Name: "between_regions_usd_gb", Value: p.BetweenRegionsUSDGB, Unit: "USD/GB"}, {Name: "between_zones_usd_gb", Value: p.BetweenZonesUSDGB, Unit: "USD/GB"},
-		{Name: "balancer_usd_hour", Value: p.BalancerUSDHour, Unit: "USD/h"}, {Name: "balancer_unit_usd_hour", Value: p.BalancerUnitUSDHour, Unit: "USD/h"},
+		{Name: "between_regions_usd_gb", Value: p.BetweenRegionsUSDGB, Unit: "USD/GB"},
+		{Name: "between_zones_usd_gb", Value: p.BetweenZonesUSDGB, Unit: "USD/GB"},
+		{Name: "balancer_usd_hour", Value: p.BalancerUSDHour, Unit: "USD/h"},
+		{Name: "balancer_unit_usd_hour", Value: p.BalancerUnitUSDHour, Unit: "USD/h"},
 		{Name: "nat_usd_hour", Value: p.NATUSDHour, Unit: "USD/h"},
 	}
 }
@@ -141,9 +153,11 @@ func (c *calculation) all(in Input) error {
 		{"nodes", "nodes_usd", c.prices.Nodes, nodeFormulas, func(w world) bool {
 			return w["node_cores_left"].value > 0 && w["node_memory_needed"].value <= w["node_memory"].value
 		}, &c.plan.Machines.Node},
-		{"caches", "redis_usd", c.prices.Caches, redisFormulas, func(world) bool { return true }, &c.plan.Machines.Redis},
+		{"caches", "redis_usd", c.prices.Caches, redisFormulas, func(world) bool { return true },
+			&c.plan.Machines.Redis},
 		{"databases", "db_usd", c.prices.Databases, databaseFormulas, func(w world) bool {
-			return w["db_cores_needed"].value <= w["db_vcpu"].value && w["db_memory_needed"].value <= w["db_memory"].value
+			return w["db_cores_needed"].value <= w["db_vcpu"].value &&
+				w["db_memory_needed"].value <= w["db_memory"].value
 		}, &c.plan.Machines.Database},
 	}
 	for _, ch := range choices {
@@ -197,7 +211,9 @@ func (w world) with(list string, m Machine) world {
 }
 
 // choose returns the machine with which the formulas come out cheapest; the first of equal ones.
-func (c *calculation) choose(list string, machines []Machine, formulas []formula, usd string, fits func(world) bool) (Machine, error) {
+func (c *calculation) choose(
+	list string, machines []Machine, formulas []formula, usd string, fits func(world) bool,
+) (Machine, error) {
 	best, cheapest := -1, math.Inf(1)
 	for i, m := range machines {
 		try := &calculation{world: c.world.with(list, m), prices: c.prices, plan: &Plan{}}
@@ -209,7 +225,9 @@ func (c *calculation) choose(list string, machines []Machine, formulas []formula
 		}
 	}
 	if best < 0 {
-		return Machine{}, fmt.Errorf("no machine among the %s of the price list is large enough; add a larger one (--prices), or plan for less", list)
+		return Machine{},
+			fmt.Errorf("no machine among the %s of the price list is large enough; add a larger one (--prices), "+
+				"or plan for less", list)
 	}
 	return machines[best], nil
 }
@@ -228,8 +246,9 @@ func (c *calculation) run(formulas []formula) error {
 		if !want.equal(q.unit) {
 			return fmt.Errorf("%s: %s is in %s, not in %s", f.name, f.formula, q.unit, want)
 		}
-		c.plan.Lines = append(c.plan.Lines, Line{Section: f.section, Name: f.name, Value: q.value, Unit: f.unit, What: f.what,
-			Formula: f.formula, With: c.world.numbers(f.formula), Shown: f.shown})
+		c.plan.Lines = append(c.plan.Lines,
+			Line{Section: f.section, Name: f.name, Value: q.value, Unit: f.unit, What: f.what,
+				Formula: f.formula, With: c.world.numbers(f.formula), Shown: f.shown})
 		c.world[f.name] = q
 	}
 	return nil
@@ -287,14 +306,19 @@ func (c *calculation) warn(in Input) {
 		c.plan.Warnings = append(c.plan.Warnings, fmt.Sprintf(format, args...))
 	}
 	if limit, peak := value("commit_limit"), value("updates_peak"); peak > limit/2 {
-		warn("%s updates a second at the busiest are more than half of the %s that fit through the round trip to a standby: raise --commit-lanes or choose a nearer standby", Number(peak), Number(limit))
+		warn("%s updates a second at the busiest are more than half of the %s that fit through the round trip to a "+
+			"standby: raise --commit-lanes or choose a nearer standby", Number(peak), Number(limit))
 	}
 	if v := value("db_volume"); c.prices.VolumeMaxGiB > 0 && v > c.prices.VolumeMaxGiB {
-		warn("a volume of %s GiB is more than the largest there is (%s GiB), and hourly history is never deleted by itself: keep fewer years (--keep-years) and move older rows of shortline.rollups elsewhere, or spread the data over several volumes",
+		warn("a volume of %s GiB is more than the largest there is (%s GiB), and hourly history is never deleted by "+
+			"itself: keep fewer years (--keep-years) and move older rows of shortline.rollups elsewhere, "+
+			"or spread the data over several volumes",
 			Number(v), Number(c.prices.VolumeMaxGiB))
 	}
 	if in.ArchiveEvents {
-		warn("Shortline keeps hourly history, not every update: whoever wants each one for %g years has to write them to the bucket; the plan has the space (%s GB), not the program", in.KeptYears, Number(value("event_archive")))
+		warn("Shortline keeps hourly history, not every update: whoever wants each one for %g years has to write them "+
+			"to the bucket; the plan has the space (%s GB), not the program", in.KeptYears,
+			Number(value("event_archive")))
 	}
 	if in.Regions == 2 {
 		warn("two regions need a witness in a third place, or losing one stops decisions; it is in the plan")

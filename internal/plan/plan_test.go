@@ -100,7 +100,9 @@ func TestAvailabilityByHand(t *testing.T) {
 
 func TestInternetTiers(t *testing.T) {
 	p := examples(t)
-	for gb, want := range map[float64]float64{0: 0, 100: 9, 10_240: 921.6, 10_250: 922.45, 51_200: 921.6 + 3481.6, 200_000: 921.6 + 3481.6 + 7168 + 2320} {
+	for gb, want := range map[float64]float64{
+		0: 0, 100: 9, 10_240: 921.6, 10_250: 922.45, 51_200: 921.6 + 3481.6, 200_000: 921.6 + 3481.6 + 7168 + 2320,
+	} {
 		if got := p.internet(gb); math.Abs(got-want) > 1e-6 {
 			t.Errorf("%v GB cost %v, by hand %v", gb, got, want)
 		}
@@ -115,8 +117,10 @@ func TestAnyInput(t *testing.T) {
 	prices := examples(t)
 	planned := 0
 	for range 150 {
-		in := Input{Stores: upTo(7.3), People: upTo(7) - 1, Follows: float64(rng.IntN(20)), SearchesPerH: rng.Float64() * 60, Peak: 1 + rng.Float64()*5,
-			ReadsPerWrite: rng.Float64() * 100, Regions: float64(1 + rng.IntN(5)), KeptYears: rng.Float64() * 10, RoundTripS: rng.Float64() / 4,
+		in := Input{Stores: upTo(7.3), People: upTo(7) - 1, Follows: float64(rng.IntN(20)),
+			SearchesPerH: rng.Float64() * 60, Peak: 1 + rng.Float64()*5,
+			ReadsPerWrite: rng.Float64() * 100, Regions: float64(1 + rng.IntN(5)), KeptYears: rng.Float64() * 10,
+			RoundTripS:   rng.Float64() / 4,
 			Availability: 90 + rng.Float64()*9.999, OutagesPerYear: rng.Float64() * 10, ArchiveEvents: rng.IntN(2) == 0}
 		in.RegionsLost = float64(rng.IntN(int(in.Regions)))
 		if rng.IntN(2) == 0 {
@@ -160,15 +164,18 @@ func TestAnyInput(t *testing.T) {
 
 // Formulas that mix units are refused: this is what keeps bits from being taken for bytes.
 func TestUnits(t *testing.T) {
-	w := world{"bytes": {10, unit{"B": 1}}, "bits": {80, unit{"bit": 1}}, "per_byte": {8, unit{"bit": 1, "B": -1}}, "rate": {2, unit{"s": -1}}, "n": {3, unit{}}}
-	for formula, want := range map[string]string{"bytes * rate": "B/s", "bytes * per_byte + bits": "bit", "n / rate": "s", "n * n + 1": "1", "bits / bytes": "bit/B",
+	w := world{"bytes": {10, unit{"B": 1}}, "bits": {80, unit{"bit": 1}}, "per_byte": {8, unit{"bit": 1, "B": -1}},
+		"rate": {2, unit{"s": -1}}, "n": {3, unit{}}}
+	for formula, want := range map[string]string{"bytes * rate": "B/s", "bytes * per_byte + bits": "bit",
+		"n / rate": "s", "n * n + 1": "1", "bits / bytes": "bit/B",
 		"max(bytes, bytes * 2)": "B", "1 / bytes": "1/B"} {
 		q, err := w.eval(formula, nil)
 		if err != nil || q.unit.String() != want {
 			t.Errorf("%s is in %v (%v), want %s", formula, q.unit, err, want)
 		}
 	}
-	for _, formula := range []string{"bytes + bits", "bytes - n", "max(bytes, bits)", "bytes %", "n % n", "missing", "n.x", "sqrt(n)", "tiers(bytes)", "ceil()", "func() {}"} {
+	for _, formula := range []string{"bytes + bits", "bytes - n", "max(bytes, bits)", "bytes %", "n % n", "missing",
+		"n.x", "sqrt(n)", "tiers(bytes)", "ceil()", "func() {}"} {
 		if q, err := w.eval(formula, nil); err == nil {
 			t.Errorf("%s is %v, want an error", formula, q)
 		}
@@ -180,7 +187,8 @@ func TestUnits(t *testing.T) {
 		t.Error("there is a unit KB")
 	}
 	c := &calculation{world: w, plan: &Plan{}}
-	if err := c.run([]formula{{name: "wrong", unit: "bit/s", formula: "bytes * rate"}}); err == nil || !strings.Contains(err.Error(), "is in B/s, not in bit/s") {
+	if err := c.run([]formula{{name: "wrong", unit: "bit/s", formula: "bytes * rate"}}); err == nil ||
+		!strings.Contains(err.Error(), "is in B/s, not in bit/s") {
 		t.Errorf("bytes a second pass for bits a second: %v", err)
 	}
 }
@@ -203,7 +211,8 @@ func TestExplanationHasTheNumbers(t *testing.T) {
 	if l.Formula != "updates_peak * followers" || l.With != "(333.3 1/s) * 500" {
 		t.Errorf("explained as %q, %q", l.Formula, l.With)
 	}
-	if got := replaceNames("updates_peak - updates + ceil(updates)", []string{"updates", "1", "updates_peak", "2"}); got != "2 - 1 + ceil(1)" {
+	if got := replaceNames("updates_peak - updates + ceil(updates)",
+		[]string{"updates", "1", "updates_peak", "2"}); got != "2 - 1 + ceil(1)" {
 		t.Errorf("names are replaced in part: %s", got)
 	}
 	for _, f := range p.Figures {
@@ -252,7 +261,8 @@ func TestWrongInput(t *testing.T) {
 	}
 	in := preset(t, "small")
 	in.Stores = 1e9
-	if _, err := New(in, Figures(), examples(t)); err == nil || !strings.Contains(err.Error(), "nodes of the price list is large enough") {
+	if _, err := New(in, Figures(), examples(t)); err == nil ||
+		!strings.Contains(err.Error(), "nodes of the price list is large enough") {
 		t.Errorf("a billion stores fit: %v", err)
 	}
 }
@@ -262,10 +272,11 @@ func TestWrongPrices(t *testing.T) {
 	for what, text := range map[string]string{
 		"field nat_usd_hours not found": strings.Replace(good, "nat_usd_hour:", "nat_usd_hours:", 1),
 		"date and source are missing":   strings.Replace(good, "date:", "# date:", 1),
-		"bucket_usd_gb_month":           strings.Replace(good, "bucket_usd_gb_month: 0.023", "bucket_usd_gb_month: -1", 1),
-		"nodes, number 1":               strings.Replace(good, "vcpu: 2,", "vcpu: 0,", 1),
-		"tiers have rising":             strings.Replace(good, "51200", "5", 1),
-		"EOF":                           "",
+		"bucket_usd_gb_month": strings.Replace(good, "bucket_usd_gb_month: 0.023",
+			"bucket_usd_gb_month: -1", 1),
+		"nodes, number 1":   strings.Replace(good, "vcpu: 2,", "vcpu: 0,", 1),
+		"tiers have rising": strings.Replace(good, "51200", "5", 1),
+		"EOF":               "",
 	} {
 		if _, err := ParsePrices([]byte(text)); err == nil || !strings.Contains(err.Error(), what) {
 			t.Errorf("want an error with %q, got %v", what, err)

@@ -75,12 +75,14 @@ func (p *Prices) validate() error {
 		name, also    string
 		machines      []Machine
 		vcpu, network bool
-	}{{"nodes", ", vcpu, network_gbit", p.Nodes, true, true}, {"databases", ", vcpu", p.Databases, true, false}, {"caches", "", p.Caches, false, false}} {
+	}{{"nodes", ", vcpu, network_gbit", p.Nodes, true, true}, {"databases", ", vcpu", p.Databases, true, false},
+		{"caches", "", p.Caches, false, false}} {
 		if len(list.machines) == 0 {
 			fault("%s: name one machine at least", list.name)
 		}
 		for i, m := range list.machines {
-			if m.Name == "" || !(m.MemoryGiB > 0) || bad(m.USDHour) || list.vcpu && !(m.VCPU > 0) || list.network && !(m.NetworkGbit > 0) {
+			if m.Name == "" || !(m.MemoryGiB > 0) || bad(m.USDHour) || list.vcpu && !(m.VCPU > 0) ||
+				list.network && !(m.NetworkGbit > 0) {
 				fault("%s, number %d (%q): needs name, memory_gib, usd_hour%s", list.name, i+1, m.Name, list.also)
 			}
 		}
@@ -88,16 +90,20 @@ func (p *Prices) validate() error {
 	for _, one := range []struct {
 		name string
 		v    float64
-	}{{"witness_usd_hour", p.WitnessUSDHour}, {"volume_usd_gib_month", p.VolumeUSDGiBMonth}, {"volume_max_gib", p.VolumeMaxGiB},
-		{"bucket_usd_gb_month", p.BucketUSDGBMonth}, {"between_regions_usd_gb", p.BetweenRegionsUSDGB}, {"between_zones_usd_gb", p.BetweenZonesUSDGB},
-		{"balancer_usd_hour", p.BalancerUSDHour}, {"balancer_unit_usd_hour", p.BalancerUnitUSDHour}, {"nat_usd_hour", p.NATUSDHour}} {
+	}{{"witness_usd_hour", p.WitnessUSDHour}, {"volume_usd_gib_month", p.VolumeUSDGiBMonth},
+		{"volume_max_gib", p.VolumeMaxGiB},
+		{"bucket_usd_gb_month", p.BucketUSDGBMonth}, {"between_regions_usd_gb", p.BetweenRegionsUSDGB},
+		{"between_zones_usd_gb", p.BetweenZonesUSDGB},
+		{"balancer_usd_hour", p.BalancerUSDHour}, {"balancer_unit_usd_hour", p.BalancerUnitUSDHour},
+		{"nat_usd_hour", p.NATUSDHour}} {
 		if bad(one.v) {
 			fault("%s: %g is not a price", one.name, one.v)
 		}
 	}
 	last := 0.0
 	for i, t := range p.InternetUSDGB {
-		if bad(t.USD) || (t.UpToGB <= last) != (i == len(p.InternetUSDGB)-1) || (i == len(p.InternetUSDGB)-1 && t.UpToGB != 0) {
+		if bad(t.USD) || (t.UpToGB <= last) != (i == len(p.InternetUSDGB)-1) ||
+			(i == len(p.InternetUSDGB)-1 && t.UpToGB != 0) {
 			fault("internet_usd_gb, number %d: tiers have rising up_to_gb, and the last one has none", i+1)
 		}
 		last = t.UpToGB

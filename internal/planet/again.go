@@ -50,9 +50,11 @@ func (o *Options) again() (*kept, error) {
 	case err != nil:
 		return nil, fmt.Errorf("read what was kept in %s: %w", o.Dir, err)
 	case len(o.Regions) > 0 && !slices.Equal(o.Regions, k.Regions):
-		return nil, fmt.Errorf("the planet in %s has the regions %v: leave them out, or name another folder", o.Dir, k.Regions)
+		return nil, fmt.Errorf("the planet in %s has the regions %v: leave them out, or name another folder",
+			o.Dir, k.Regions)
 	case o.Nodes != 0 && o.Nodes != k.Nodes:
-		return nil, fmt.Errorf("the planet in %s has %d nodes a region: leave that out, or name another folder", o.Dir, k.Nodes)
+		return nil, fmt.Errorf("the planet in %s has %d nodes a region: leave that out, or name another folder",
+			o.Dir, k.Nodes)
 	}
 	o.Regions, o.Nodes, o.Keep = k.Regions, k.Nodes, true
 	return k, nil
@@ -69,8 +71,11 @@ func lockFolder(dir string) (*os.File, error) {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), cleanUpTime)
 	defer cancel()
-	if await(ctx, nil, func(context.Context) error { return syscall.Flock(int(lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB) }) != nil {
-		return nil, errors.Join(fmt.Errorf("a planet runs in %s: end it first, or name another folder", dir), lock.Close())
+	if await(ctx, nil, func(context.Context) error {
+		return syscall.Flock(int(lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
+	}) != nil {
+		return nil, errors.Join(fmt.Errorf("a planet runs in %s: end it first, or name another folder", dir),
+			lock.Close())
 	}
 	return lock, nil
 }
@@ -80,7 +85,8 @@ func (p *Planet) remember() error {
 	if !p.o.Keep {
 		return nil
 	}
-	k := kept{Regions: p.o.Regions, Nodes: p.o.Nodes, Key: p.key, Cluster: p.ClusterKey(), Password: p.password, Files: p.files, Ports: map[string][]int{}}
+	k := kept{Regions: p.o.Regions, Nodes: p.o.Nodes, Key: p.key, Cluster: p.ClusterKey(), Password: p.password,
+		Files: p.files, Ports: map[string][]int{}}
 	for _, s := range p.programs() {
 		for _, r := range s.reserved {
 			k.Ports[s.name] = append(k.Ports[s.name], r.port)

@@ -30,7 +30,8 @@ func (p *Planet) identity(region regions.ID, name string) ([]string, error) {
 			return nil, err
 		}
 	}
-	return []string{"--deployment", deployment, "--cluster-tls-ca", filepath.Join(dir, pki.BundleFile), "--cluster-tls-cert", base + ".pem", "--cluster-tls-key", base + ".key"}, nil
+	return []string{"--deployment", deployment, "--cluster-tls-ca", filepath.Join(dir, pki.BundleFile),
+		"--cluster-tls-cert", base + ".pem", "--cluster-tls-key", base + ".key"}, nil
 }
 
 // Identity makes a certificate of this planet for somebody else who takes part.

@@ -60,7 +60,8 @@ func (d *Database) mount(bytes int64) error {
 		return err
 	}
 	d.guard.mounted(d.dir)
-	out, err := exec.Command("mount", "-t", "tmpfs", "-o", fmt.Sprintf("size=%d,mode=755", bytes), "tmpfs", d.dir).CombinedOutput()
+	out, err := exec.Command("mount", "-t", "tmpfs", "-o", fmt.Sprintf("size=%d,mode=755", bytes), "tmpfs", d.dir).
+		CombinedOutput()
 	if err != nil {
 		return fmt.Errorf("mount a file system on %s: %w: %s", d.dir, err, strings.TrimSpace(string(out)))
 	}
@@ -115,7 +116,8 @@ func (d *Database) agentCommand() (*exec.Cmd, error) {
 	if err != nil {
 		return nil, err
 	}
-	cmd := d.planet.command(args, "SHORTLINE_DB_PASSWORD="+d.planet.password, "SHORTLINE_DB_PASSWORD_FILE="+d.passwordFile())
+	cmd := d.planet.command(args, "SHORTLINE_DB_PASSWORD="+d.planet.password,
+		"SHORTLINE_DB_PASSWORD_FILE="+d.passwordFile())
 	cmd.Dir = filepath.Dir(d.dir)
 	return cmd, nil
 }
@@ -134,7 +136,8 @@ func (d *Database) SetReplicationPassword(password string) error {
 func (p *Planet) databaseArgs(d *Database) ([]string, error) {
 	args := []string{"db", "--region", string(d.region.ID), "--db-dir", d.dir, "--db-bound",
 		"--db-sslmode", "disable", // the servers here speak no TLS, and to ask costs each connection a round trip
-		"--postgres-listen", d.addr.addr(), "--agent-listen", d.agent.addr(), "--agent-metrics-listen", d.metrics.addr(), "--db-init-sql", p.schemaFile()}
+		"--postgres-listen", d.addr.addr(), "--agent-listen", d.agent.addr(), "--agent-metrics-listen",
+		d.metrics.addr(), "--db-init-sql", p.schemaFile()}
 	identity, err := p.identity(d.region.ID, d.name)
 	if err != nil {
 		return nil, err
@@ -170,7 +173,8 @@ func (d *Database) Kill() {
 	pid := d.ServerPID()
 	d.program.Kill()
 	// PostgreSQL is not this process's child: whoever inherits it takes note of its end a moment later.
-	for deadline := time.Now().Add(5 * time.Second); pid != 0 && syscall.Kill(pid, 0) == nil && time.Now().Before(deadline); {
+	for deadline := time.Now().Add(5 * time.Second); pid != 0 && syscall.Kill(pid, 0) == nil &&
+		time.Now().Before(deadline); {
 		time.Sleep(time.Millisecond)
 	}
 }

@@ -57,7 +57,8 @@ func Separable() error {
 	}
 	n.close()
 	if err != nil {
-		return fmt.Errorf("regions cannot be separated here, which takes root on Linux and iproute2 (apt-get install iproute2): %w", err)
+		return fmt.Errorf("regions cannot be separated here, which takes root on Linux and iproute2 (apt-get install "+
+			"iproute2): %w", err)
 	}
 	return nil
 }
@@ -75,7 +76,9 @@ func newNetwork(ids []regions.ID) (n *network, err error) {
 	if n.middle, err = newNamespace(); err != nil {
 		return n, err
 	}
-	if err := n.middle.inside(func() error { return os.WriteFile("/proc/sys/net/ipv4/ip_forward", []byte("1"), 0) }); err != nil {
+	if err := n.middle.inside(func() error {
+		return os.WriteFile("/proc/sys/net/ipv4/ip_forward", []byte("1"), 0)
+	}); err != nil {
 		return n, err
 	}
 	if err := n.connect(); err != nil {
@@ -88,9 +91,11 @@ func newNetwork(ids []regions.ID) (n *network, err error) {
 			return n, err
 		}
 		gate := fmt.Sprintf("%s%d", n.subnet, 16*i+17)
-		err := n.middle.ip(fmt.Sprintf("link add region%d type veth peer name middle netns /proc/self/fd/3\naddr add %s/28 dev region%d\nlink set dev region%d up", i, gate, i, i), s.space)
+		err := n.middle.ip(fmt.Sprintf("link add region%d type veth peer name middle netns /proc/self/fd/3\n"+
+			"addr add %s/28 dev region%d\nlink set dev region%d up", i, gate, i, i), s.space)
 		if err == nil {
-			err = s.space.ip(fmt.Sprintf("addr add %s/28 dev middle\nlink set dev middle up\nroute add default via %s", s.host, gate))
+			err = s.space.ip(fmt.Sprintf("addr add %s/28 dev middle\nlink set dev middle up\nroute add default via %s",
+				s.host, gate))
 		}
 		if err != nil {
 			return n, fmt.Errorf("connect region %s: %w", id, err)
@@ -104,7 +109,8 @@ func (n *network) connect() (err error) {
 	for range 20 {
 		n.subnet = fmt.Sprintf("198.%d.%d.", 18+rand.IntN(2), rand.IntN(256))
 		link := fmt.Sprintf("slp%08x", rand.Uint32())
-		if err := (*namespace)(nil).ip("link add "+link+" type veth peer name outside netns /proc/self/fd/3", n.middle); err != nil {
+		if err := (*namespace)(nil).ip("link add "+link+" type veth peer name outside netns /proc/self/fd/3",
+			n.middle); err != nil {
 			return err
 		}
 		n.link = link
@@ -146,7 +152,9 @@ func (n *network) site(id regions.ID) *site {
 // drop lets nothing through from one region to another. ports are those of PostgreSQL in the two.
 func (n *network) drop(from, to regions.ID, what Traffic, ports [2]int) error {
 	way := fmt.Sprintf("from %s to %s", n.sites[from].block, n.sites[to].block)
-	links := []string{fmt.Sprintf("%s ipproto tcp sport %d", way, ports[0]), fmt.Sprintf("%s ipproto tcp dport %d", way, ports[1])}
+	links := []string{
+		fmt.Sprintf("%s ipproto tcp sport %d", way, ports[0]), fmt.Sprintf("%s ipproto tcp dport %d", way, ports[1]),
+	}
 	var rules []string
 	switch what {
 	case Everything:
@@ -154,7 +162,8 @@ func (n *network) drop(from, to regions.ID, what Traffic, ports [2]int) error {
 	case DatabaseLink:
 		rules = []string{"pref 11 " + links[0] + " blackhole", "pref 11 " + links[1] + " blackhole"}
 	case ButDatabase:
-		rules = []string{"pref 12 " + links[0] + " lookup main", "pref 12 " + links[1] + " lookup main", "pref 13 " + way + " blackhole"}
+		rules = []string{"pref 12 " + links[0] + " lookup main", "pref 12 " + links[1] + " lookup main",
+			"pref 13 " + way + " blackhole"}
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()

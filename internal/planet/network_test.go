@@ -68,7 +68,10 @@ func hears(t *testing.T, network string, from, to *site, port int, want bool) bo
 		space = from.space
 	}
 	var c net.Conn
-	if space.inside(func() (err error) { c, err = net.DialTimeout(network, to.address(port), patience); return err }) != nil {
+	if space.inside(func() (err error) {
+		c, err = net.DialTimeout(network, to.address(port), patience)
+		return err
+	}) != nil {
 		return false
 	}
 	defer func() { _ = c.Close() }()

@@ -91,10 +91,12 @@ func (p *Planet) nodeSettings(n *Node) (nodeSettings, error) {
 	home, db := p.Region(p.first()), n.region.Postgres
 	s := nodeSettings{
 		args: []string{"serve", "--region", string(n.region.ID), "--data", n.dir, "--node-name", n.name,
-			"--listen", n.api.addr(), "--admin-listen", n.admin.addr(), "--cluster-listen", n.cluster.addr(), "--gossip-listen", n.gossip.addr(),
+			"--listen", n.api.addr(), "--admin-listen", n.admin.addr(), "--cluster-listen", n.cluster.addr(),
+			"--gossip-listen", n.gossip.addr(),
 			"--region-point", fmt.Sprintf("%g,%g", n.region.At.Lat, n.region.At.Lng),
 			"--redis", strings.Join(n.region.Redis.Addrs(), ","), "--shutdown-timeout", "3s"},
-		env: []string{"SHORTLINE_POSTGRES=" + db.DSN("shortline_writer", database), "SHORTLINE_POSTGRES_OWNER=" + db.DSN("shortline_owner", database)},
+		env: []string{"SHORTLINE_POSTGRES=" + db.DSN("shortline_writer", database),
+			"SHORTLINE_POSTGRES_OWNER=" + db.DSN("shortline_owner", database)},
 	}
 	identity, err := p.identity(n.region.ID, n.name)
 	if err != nil {
@@ -162,7 +164,8 @@ func (p *Planet) manyRegions(n *Node, s *nodeSettings) error {
 		}
 		voters = append(voters, string(witnessID)+"="+addr)
 	}
-	s.args = append(s.args, "--control-voters", strings.Join(voters, ","), "--db-agents", strings.Join(agents, ","), "--places", strings.Join(places, ","))
+	s.args = append(s.args, "--control-voters", strings.Join(voters, ","), "--db-agents", strings.Join(agents, ","),
+		"--places", strings.Join(places, ","))
 	if len(reach) > 0 {
 		s.args = append(s.args, "--reach", strings.Join(reach, ","))
 	}
@@ -177,7 +180,8 @@ func (p *Planet) manyRegions(n *Node, s *nodeSettings) error {
 
 // witnessSettings are those of a voter without data.
 func (p *Planet) witnessSettings(n *Node) (nodeSettings, error) {
-	s := nodeSettings{args: []string{"serve", "--witness", "--region", string(witnessID), "--data", n.dir, "--node-name", n.name, "--admin-listen", n.admin.addr()}}
+	s := nodeSettings{args: []string{"serve", "--witness", "--region", string(witnessID), "--data", n.dir,
+		"--node-name", n.name, "--admin-listen", n.admin.addr()}}
 	identity, err := p.identity(witnessID, n.name)
 	if err != nil {
 		return nodeSettings{}, err
@@ -208,6 +212,7 @@ func (p *Planet) Change(program, clusterKey string, env ...string) {
 // cleanEnv is the environment without settings of Shortline: the caller's own are none of a node's business.
 func cleanEnv() []string {
 	return slices.DeleteFunc(os.Environ(), func(v string) bool {
-		return strings.HasPrefix(v, "SHORTLINE_") || strings.HasPrefix(v, "PG") || strings.HasPrefix(v, "NOTIFY_SOCKET=")
+		return strings.HasPrefix(v, "SHORTLINE_") || strings.HasPrefix(v, "PG") ||
+			strings.HasPrefix(v, "NOTIFY_SOCKET=")
 	})
 }

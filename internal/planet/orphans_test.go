@@ -51,7 +51,8 @@ func parent(what string) int {
 		}
 	}
 	var f family
-	for _, p := range []*process{primary.current(), standby.current(), single.current(), cluster.nodes[0].current(), cluster.nodes[1].current(), cluster.nodes[2].current()} {
+	for _, p := range []*process{primary.current(), standby.current(), single.current(), cluster.nodes[0].current(),
+		cluster.nodes[1].current(), cluster.nodes[2].current()} {
 		tree, err := p.tree()
 		if err != nil {
 			fmt.Fprintln(os.Stderr, err)
@@ -129,7 +130,10 @@ func TestOrphans(t *testing.T) {
 			check(t, err)
 			var left []int
 			defer func() { t.Logf("left: %v", left) }()
-			eventually(t, "all processes have ended", func() bool { left = alive(t, append(f.PIDs, f.Guards...)); return len(left) == 0 })
+			eventually(t, "all processes have ended", func() bool {
+				left = alive(t, append(f.PIDs, f.Guards...))
+				return len(left) == 0
+			})
 			for _, dir := range f.Folders {
 				if exists(dir) != tc.guardless {
 					t.Errorf("%s: exists is %v", dir, exists(dir))

@@ -79,7 +79,8 @@ func findRedis() (string, error) {
 	const remedy = "apt-get install redis-server, or brew install redis"
 	path, err := exec.LookPath("redis-server")
 	if err != nil {
-		for _, p := range []string{"/opt/homebrew/bin/redis-server", "/usr/local/bin/redis-server", "/home/linuxbrew/.linuxbrew/bin/redis-server"} {
+		for _, p := range []string{"/opt/homebrew/bin/redis-server", "/usr/local/bin/redis-server",
+			"/home/linuxbrew/.linuxbrew/bin/redis-server"} {
 			if found, err := exec.LookPath(p); err == nil {
 				path = found
 				break
@@ -90,7 +91,8 @@ func findRedis() (string, error) {
 		return "", fmt.Errorf("Redis %d or newer is not installed: %s", minRedis, remedy)
 	}
 	if version, err := launch.VersionOf(path); err != nil || version < minRedis {
-		return "", fmt.Errorf("Redis %d or newer is not installed (%s has version %d): %s", minRedis, path, version, remedy)
+		return "", fmt.Errorf("Redis %d or newer is not installed (%s has version %d): %s",
+			minRedis, path, version, remedy)
 	}
 	return path, nil
 }

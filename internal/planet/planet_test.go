@@ -56,7 +56,8 @@ func TestFindRedis(t *testing.T) {
 		t.Errorf("%s, %v", got, err)
 	}
 	script(t, dir, "redis-server", "Redis server v=6.2.1 sha=00000000:0")
-	if _, err := findRedis(); err == nil || !strings.Contains(err.Error(), "has version 6") || !strings.Contains(err.Error(), "install") {
+	if _, err := findRedis(); err == nil || !strings.Contains(err.Error(), "has version 6") ||
+		!strings.Contains(err.Error(), "install") {
 		t.Errorf("Redis 6: %v", err)
 	}
 }

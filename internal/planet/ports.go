@@ -52,7 +52,9 @@ func isFree(port int) bool {
 	// Go sets SO_REUSEADDR, with which a port that is bound but not listened on would count as free.
 	strict := net.ListenConfig{Control: func(_, _ string, c syscall.RawConn) error {
 		var err error
-		failed := c.Control(func(fd uintptr) { err = syscall.SetsockoptInt(int(fd), syscall.SOL_SOCKET, syscall.SO_REUSEADDR, 0) })
+		failed := c.Control(func(fd uintptr) {
+			err = syscall.SetsockoptInt(int(fd), syscall.SOL_SOCKET, syscall.SO_REUSEADDR, 0)
+		})
 		return errors.Join(failed, err)
 	}}
 	ln, err := strict.Listen(context.Background(), "tcp", address(port))

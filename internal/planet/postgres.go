@@ -135,7 +135,8 @@ func newPostgres(cfg PostgresConfig, password string) (_ *Postgres, err error) {
 		p.removeFolders()
 		return nil, err
 	}
-	if err := errors.Join(p.tools.Own(p.dir), p.tools.Own(p.sockets), p.tools.Reaches(p.dir), p.tools.Reaches(p.sockets)); err != nil {
+	if err := errors.Join(p.tools.Own(p.dir), p.tools.Own(p.sockets), p.tools.Reaches(p.dir),
+		p.tools.Reaches(p.sockets)); err != nil {
 		p.removeFolders()
 		return nil, err
 	}
@@ -221,7 +222,8 @@ func (p *Postgres) DSN(role, database string) string {
 }
 
 func dsn(addr, role, password, database string) string {
-	u := url.URL{Scheme: "postgres", User: url.UserPassword(role, password), Host: addr, Path: "/" + database, RawQuery: "sslmode=disable"}
+	u := url.URL{Scheme: "postgres", User: url.UserPassword(role, password), Host: addr, Path: "/" + database,
+		RawQuery: "sslmode=disable"}
 	return u.String()
 }
 
@@ -288,7 +290,8 @@ func (p *Postgres) WaitStreaming(ctx context.Context, names ...string) error {
 		}
 		defer hangUp(conn)
 		err = conn.QueryRow(ctx, `SELECT coalesce(array_agg(name), '{}') FROM unnest($1::text[]) AS name
-			WHERE NOT EXISTS (SELECT FROM pg_stat_replication WHERE application_name = name AND state = 'streaming')`, names).Scan(&missing)
+			WHERE NOT EXISTS (SELECT FROM pg_stat_replication WHERE application_name = name AND state = 'streaming')`,
+			names).Scan(&missing)
 		if err == nil && len(missing) > 0 {
 			err = fmt.Errorf("%s does not stream", strings.Join(missing, ", "))
 		}

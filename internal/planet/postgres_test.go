@@ -50,12 +50,15 @@ func TestPostgres(t *testing.T) {
 	t.Parallel()
 	ctx := deadline(t)
 	var printed bytes.Buffer
-	p := startPostgres(t, PostgresConfig{Name: "pg-test", Roles: []string{"app"}, Settings: map[string]string{"work_mem": "5MB", "log_statement": "ddl"},
-		Output: &printed, Init: func(ctx context.Context, conn *pgx.Conn) error {
-			_, err := conn.Exec(ctx, "CREATE DATABASE shop OWNER app")
-			return err
-		}})
-	for setting, want := range map[string]string{"work_mem": "5MB", "wal_log_hints": "on", "synchronous_commit": "on", "fsync": "off",
+	p := startPostgres(t,
+		PostgresConfig{Name: "pg-test", Roles: []string{"app"},
+			Settings: map[string]string{"work_mem": "5MB", "log_statement": "ddl"},
+			Output:   &printed, Init: func(ctx context.Context, conn *pgx.Conn) error {
+				_, err := conn.Exec(ctx, "CREATE DATABASE shop OWNER app")
+				return err
+			}})
+	for setting, want := range map[string]string{"work_mem": "5MB", "wal_log_hints": "on",
+		"synchronous_commit": "on", "fsync": "off",
 		"hot_standby_feedback": "off", "server_encoding": "UTF8", "lc_collate": "C", "listen_addresses": "127.0.0.1"} {
 		if got := ask(t, p, "SELECT current_setting($1)", setting); got != want {
 			t.Errorf("%s is %s, want %s", setting, got, want)
@@ -68,7 +71,8 @@ func TestPostgres(t *testing.T) {
 	hangUp(app)
 	check(t, err)
 	var refused *pgconn.PgError
-	if _, err := pgx.Connect(ctx, dsn(p.Addr(), Superuser, p.Password(), Superuser)); !errors.As(err, &refused) || refused.Code != "28000" {
+	if _, err := pgx.Connect(ctx, dsn(p.Addr(), Superuser, p.Password(), Superuser)); !errors.As(err, &refused) ||
+		refused.Code != "28000" {
 		t.Errorf("the superuser over TCP: %v", err)
 	}
 	wrong := strings.Replace(p.DSN("app", "shop"), p.Password(), "wrong", 1)
@@ -149,7 +153,8 @@ func TestPostgres(t *testing.T) {
 	if exists(p.dir) || exists(p.sockets) || p.PID() != 0 {
 		t.Errorf("left: folder %v, sockets %v, process %d", exists(p.dir), exists(p.sockets), p.PID())
 	}
-	if out := printed.String(); !strings.Contains(out, "\npg-test | ") || !strings.Contains(out, "CREATE TABLE t (i int)") {
+	if out := printed.String(); !strings.Contains(out, "\npg-test | ") ||
+		!strings.Contains(out, "CREATE TABLE t (i int)") {
 		t.Errorf("printed %s", out)
 	}
 	if p.Pause() == nil || p.Resume() == nil {
@@ -165,8 +170,10 @@ func TestPostgresFailsToStart(t *testing.T) {
 		cfg  PostgresConfig
 		want string
 	}{
-		{"setting", PostgresConfig{Settings: map[string]string{"shared_buffers": "lots"}}, `invalid value for parameter "shared_buffers"`},
-		{"hook", PostgresConfig{Init: func(context.Context, *pgx.Conn) error { return errors.New("no such luck") }}, "no such luck"},
+		{"setting", PostgresConfig{Settings: map[string]string{"shared_buffers": "lots"}},
+			`invalid value for parameter "shared_buffers"`},
+		{"hook", PostgresConfig{Init: func(context.Context, *pgx.Conn) error { return errors.New("no such luck") }},
+			"no such luck"},
 		{"time", PostgresConfig{Timeout: time.Millisecond}, "not ready after 1ms"},
 		{"name", PostgresConfig{Name: "a'b"}, "is not of the form"},
 		{"folder", PostgresConfig{Dir: "."}, "not empty"},
@@ -216,7 +223,8 @@ func TestStandby(t *testing.T) {
 		return err
 	})
 	g.Go(func() (err error) {
-		ap, err = primary.Standby(ctx, "ap", PostgresConfig{NoFsync: true, Settings: map[string]string{"work_mem": "6MB"}})
+		ap, err = primary.Standby(ctx,
+			"ap", PostgresConfig{NoFsync: true, Settings: map[string]string{"work_mem": "6MB"}})
 		return err
 	})
 	err = g.Wait()
@@ -232,7 +240,9 @@ func TestStandby(t *testing.T) {
 	check(t, err)
 	check(t, primary.WaitStreaming(ctx, "eu-west", "ap"))
 	t.Logf("two standbys stream after %v", time.Since(began).Round(time.Millisecond))
-	if got := ask(t, primary, "SELECT string_agg(slot_name, ' ' ORDER BY slot_name) FROM pg_replication_slots WHERE active"); got != "ap eu_west" {
+	if got := ask(t, primary,
+		"SELECT string_agg(slot_name, ' ' ORDER BY slot_name) FROM pg_replication_slots WHERE active"); got !=
+		"ap eu_west" {
 		t.Errorf("active slots: %s", got)
 	}
 	if got := ask(t, ap, "SHOW work_mem"); got != "6MB" {
@@ -240,18 +250,23 @@ func TestStandby(t *testing.T) {
 	}
 
 	// A quorum commit reaches a standby that follows through a proxy, and no longer once that is cut.
-	const sender = "SELECT coalesce(min(pid), 0)::text FROM pg_stat_replication WHERE state = 'streaming' AND application_name = 'eu-west'"
+	const sender = "SELECT coalesce(min(pid), 0)::text FROM pg_stat_replication WHERE state = 'streaming' AND " +
+		"application_name = 'eu-west'"
 	direct := ask(t, primary, sender)
 	far, err := primary.Conninfo("eu-west", wan.Addr())
 	check(t, err)
 	check(t, eu.Exec(ctx, Superuser, "ALTER SYSTEM SET primary_conninfo = "+launch.QuoteSetting(far)))
 	check(t, eu.Exec(ctx, Superuser, "SELECT pg_reload_conf()"))
-	eventually(t, "eu-west follows through the proxy", func() bool { pid := ask(t, primary, sender); return pid != direct && pid != "0" })
+	eventually(t, "eu-west follows through the proxy", func() bool {
+		pid := ask(t, primary, sender)
+		return pid != direct && pid != "0"
+	})
 	check(t, primary.Exec(ctx, Superuser, "CREATE TABLE t (i int)"))
 	check(t, primary.Exec(ctx, Superuser, `ALTER SYSTEM SET synchronous_standby_names = 'ANY 1 ("eu-west")'`))
 	check(t, primary.Exec(ctx, Superuser, "SELECT pg_reload_conf()"))
 	eventually(t, "eu-west is in the quorum", func() bool {
-		return ask(t, primary, "SELECT sync_state FROM pg_stat_replication WHERE application_name = 'eu-west'") == "quorum"
+		return ask(t, primary,
+			"SELECT sync_state FROM pg_stat_replication WHERE application_name = 'eu-west'") == "quorum"
 	})
 	check(t, primary.Exec(ctx, Superuser, "INSERT INTO t VALUES (1)"))
 	wan.Blackhole()
@@ -260,7 +275,8 @@ func TestStandby(t *testing.T) {
 	defer stopWriter()
 	go func() { blocked <- primary.Exec(writer, Superuser, "INSERT INTO t VALUES (2)") }()
 	eventually(t, "the primary notices", func() bool {
-		return ask(t, primary, "SELECT count(*)::text FROM pg_stat_replication WHERE application_name = 'eu-west'") == "0"
+		return ask(t, primary,
+			"SELECT count(*)::text FROM pg_stat_replication WHERE application_name = 'eu-west'") == "0"
 	})
 	select {
 	case err := <-blocked:

@@ -92,7 +92,8 @@ func (p *program) start(ctx context.Context) error {
 	case <-ready:
 		return nil
 	case <-proc.Exited:
-		return fmt.Errorf("start %s: it ended: %w%s", p.name, cmp.Or(proc.Err, errors.New("exit status 0")), p.out.last())
+		return fmt.Errorf("start %s: it ended: %w%s",
+			p.name, cmp.Or(proc.Err, errors.New("exit status 0")), p.out.last())
 	case <-ctx.Done():
 		return fmt.Errorf("wait until %s serves: %w%s", p.name, context.Cause(ctx), p.out.last())
 	}

@@ -126,7 +126,8 @@ func newRedisBase(cfg RedisConfig) (*redisBase, error) {
 
 func (b *redisBase) node(name, dir string, cluster bool) *Redis {
 	r := &Redis{cfg: b.cfg, program: b.program, dir: dir, cluster: cluster}
-	r.name, r.out, r.guard, r.death, r.space = name, newOutput(name, b.cfg.Output), b.guard, syscall.SIGKILL, b.cfg.site.space
+	r.name, r.out, r.guard, r.death, r.space = name, newOutput(name, b.cfg.Output), b.guard, syscall.SIGKILL,
+		b.cfg.site.space
 	return r
 }
 
@@ -157,7 +158,8 @@ func (r *Redis) first(ctx context.Context) error {
 }
 
 func newRedisClient(addr string) *redis.Client {
-	return redis.NewClient(&redis.Options{Addr: addr, PoolSize: 2, MaxRetries: -1, DialerRetries: 1, DialTimeout: time.Second, ReadTimeout: 5 * time.Second, DisableIdentity: true})
+	return redis.NewClient(&redis.Options{Addr: addr, PoolSize: 2, MaxRetries: -1, DialerRetries: 1,
+		DialTimeout: time.Second, ReadTimeout: 5 * time.Second, DisableIdentity: true})
 }
 
 // start starts the server on its ports and returns when it answers.
@@ -194,8 +196,9 @@ func (r *Redis) args() []string {
 	}
 	if s := r.cfg.TLS; s != nil {
 		maps.Copy(all, map[string]string{
-			"tls-port": strconv.Itoa(r.tlsPort), "tls-cert-file": s.Cert, "tls-key-file": s.Key, "tls-ca-cert-file": s.CA,
-			"tls-cluster": "yes", "tls-replication": "yes",
+			"tls-port": strconv.Itoa(r.tlsPort), "tls-cert-file": s.Cert, "tls-key-file": s.Key,
+			"tls-ca-cert-file": s.CA,
+			"tls-cluster":      "yes", "tls-replication": "yes",
 		})
 	}
 	if r.cfg.site != home {

@@ -84,7 +84,8 @@ func (c *RedisCluster) join(ctx context.Context) error {
 			if other == n {
 				continue
 			}
-			if err := n.client.Do(ctx, "CLUSTER", "MEET", other.cfg.site.host, other.port, other.busPort).Err(); err != nil {
+			if err := n.client.Do(ctx, "CLUSTER", "MEET", other.cfg.site.host, other.port, other.busPort).
+				Err(); err != nil {
 				return fmt.Errorf("let %s meet %s: %w", n.name, other.name, err)
 			}
 		}
@@ -105,7 +106,9 @@ func (c *RedisCluster) replicate(ctx context.Context) error {
 	var g errgroup.Group
 	for i, n := range c.nodes[masters:] {
 		g.Go(func() error {
-			return await(ctx, n.Exited(), func(ctx context.Context) error { return n.client.ClusterReplicate(ctx, ids[i/replicas]).Err() })
+			return await(ctx, n.Exited(), func(ctx context.Context) error {
+				return n.client.ClusterReplicate(ctx, ids[i/replicas]).Err()
+			})
 		})
 	}
 	return g.Wait()
@@ -130,7 +133,8 @@ func (c *RedisCluster) settled(ctx context.Context, n *Redis) error {
 	if err != nil {
 		return err
 	}
-	for _, want := range []string{"cluster_state:ok", fmt.Sprintf("cluster_slots_ok:%d", slots), fmt.Sprintf("cluster_known_nodes:%d", len(c.nodes))} {
+	for _, want := range []string{"cluster_state:ok", fmt.Sprintf("cluster_slots_ok:%d", slots),
+		fmt.Sprintf("cluster_known_nodes:%d", len(c.nodes))} {
 		if !strings.Contains(info, want+"\r\n") {
 			return fmt.Errorf("its state is not %s: %s", want, strings.Join(strings.Fields(info)[:6], " "))
 		}
@@ -250,11 +254,15 @@ func (c *RedisCluster) owner(ctx context.Context, slot int) (int, error) {
 			return 0, fmt.Errorf("ask %s who has slot %d: %w", n.name, slot, err)
 		}
 		for _, shard := range shards {
-			if !slices.ContainsFunc(shard.Slots, func(r redis.SlotRange) bool { return r.Start <= int64(slot) && int64(slot) <= r.End }) {
+			if !slices.ContainsFunc(shard.Slots, func(r redis.SlotRange) bool {
+				return r.Start <= int64(slot) && int64(slot) <= r.End
+			}) {
 				continue
 			}
 			for i, other := range c.nodes {
-				if slices.ContainsFunc(shard.Nodes, func(m redis.Node) bool { return m.Role == "master" && m.Port == int64(other.port) }) {
+				if slices.ContainsFunc(shard.Nodes, func(m redis.Node) bool {
+					return m.Role == "master" && m.Port == int64(other.port)
+				}) {
 					return i, nil
 				}
 			}

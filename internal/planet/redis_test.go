@@ -28,7 +28,9 @@ func startRedis(t *testing.T, cfg RedisConfig) *RedisCluster {
 func through(t *testing.T, c *RedisCluster) *redis.ClusterClient {
 	t.Helper()
 	// After a failover the client goes on asking the node that is gone until it reloads: every minute unless told otherwise.
-	client := redis.NewClusterClient(&redis.ClusterOptions{Addrs: c.Addrs(), DialerRetries: 1, ClusterStateReloadInterval: 500 * time.Millisecond})
+	client := redis.NewClusterClient(&redis.ClusterOptions{
+		Addrs: c.Addrs(), DialerRetries: 1, ClusterStateReloadInterval: 500 * time.Millisecond,
+	})
 	t.Cleanup(func() { _ = client.Close() })
 	return client
 }
@@ -56,7 +58,8 @@ func TestRedisCluster(t *testing.T) {
 		}
 		held += int(size)
 		for k := range keys {
-			if err := n.client.Get(ctx, fmt.Sprint("k", k)).Err(); err != nil && strings.HasPrefix(err.Error(), "MOVED ") {
+			if err := n.client.Get(ctx, fmt.Sprint("k", k)).Err(); err != nil &&
+				strings.HasPrefix(err.Error(), "MOVED ") {
 				moved++
 			}
 		}
@@ -142,7 +145,8 @@ func TestRedisSingle(t *testing.T) {
 	t.Logf("started in %v", time.Since(began).Round(time.Millisecond))
 	defer r.Stop()
 	check(t, r.client.Set(ctx, "k", "v", 0).Err())
-	if err := r.client.ClusterInfo(ctx).Err(); err == nil || !strings.Contains(err.Error(), "cluster support disabled") {
+	if err := r.client.ClusterInfo(ctx).Err(); err == nil ||
+		!strings.Contains(err.Error(), "cluster support disabled") {
 		t.Errorf("CLUSTER INFO: %v", err)
 	}
 	r.Kill()
@@ -152,7 +156,8 @@ func TestRedisSingle(t *testing.T) {
 	if exists(r.dir) || r.Running() {
 		t.Error("something is left")
 	}
-	if _, err := StartRedisSingle(ctx, RedisConfig{Settings: map[string]string{"maxmemory": "lots"}}); err == nil || !strings.Contains(err.Error(), "maxmemory") {
+	if _, err := StartRedisSingle(ctx, RedisConfig{Settings: map[string]string{"maxmemory": "lots"}}); err == nil ||
+		!strings.Contains(err.Error(), "maxmemory") {
 		t.Errorf("a bad setting: %v", err)
 	}
 }

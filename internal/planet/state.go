@@ -62,8 +62,10 @@ func (p *Planet) stateLocked() state {
 	}
 	for _, r := range p.Regions() {
 		rs := regionState{Name: r.ID, Lat: r.At.Lat, Lng: r.At.Lng,
-			Postgres: postgresState{serverState{r.Postgres.Addr(), nil}, r.Postgres.DSN(operatorRole, database), r.Postgres.Data()},
-			Agent:    processState{r.Postgres.Admin(), pidOf(&r.Postgres.server)}}
+			Postgres: postgresState{
+				serverState{r.Postgres.Addr(), nil}, r.Postgres.DSN(operatorRole, database), r.Postgres.Data(),
+			},
+			Agent: processState{r.Postgres.Admin(), pidOf(&r.Postgres.server)}}
 		if pid := r.Postgres.ServerPID(); pid != 0 {
 			rs.Postgres.PID = &pid
 		}
@@ -115,7 +117,9 @@ func (p *Planet) askPrimary(ctx context.Context) (regions.ID, bool) {
 		if !n.Running() {
 			continue
 		}
-		c, err := client.New(client.Config{Server: n.API(), HTTPClient: http.DefaultClient, Timeout: time.Second, Attempts: 1})
+		c, err := client.New(client.Config{
+			Server: n.API(), HTTPClient: http.DefaultClient, Timeout: time.Second, Attempts: 1,
+		})
 		if err != nil {
 			continue
 		}

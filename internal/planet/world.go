@@ -98,7 +98,9 @@ func (o Options) Validate() error {
 		faults = append(faults, fmt.Errorf("%d nodes a region are not between 1 and 20", o.Nodes))
 	}
 	if o.Separate && (o.WAN || o.Links) {
-		faults = append(faults, errors.New("regions with networks of their own have no proxies between them, so neither distances nor links"))
+		faults = append(faults,
+			errors.New(
+				"regions with networks of their own have no proxies between them, so neither distances nor links"))
 	}
 	return errors.Join(faults...)
 }
@@ -184,7 +186,8 @@ func Start(ctx context.Context, o Options) (*Planet, error) {
 
 // newPlanet makes folders, ports and the guard, and starts no server. The planet is to be stopped even where it failed.
 func newPlanet(o Options, before *kept) (*Planet, error) {
-	p := &Planet{o: o, before: before, began: time.Now(), clusterKey: rand.Text() + rand.Text(), password: rand.Text(), seen: map[*server]*process{}}
+	p := &Planet{o: o, before: before, began: time.Now(), clusterKey: rand.Text() + rand.Text(), password: rand.Text(),
+		seen: map[*server]*process{}}
 	p.out = serial(o.Output)
 	if o.Color {
 		p.out = serial(&painter{w: o.Output})
@@ -198,7 +201,8 @@ func newPlanet(o Options, before *kept) (*Planet, error) {
 		return roundTrip(place{a, at[a]}, place{b, at[b]}) / 2
 	})
 	var err error
-	if _, p.key, err = shortline.NewKey("planet", []shortline.Scope{shortline.ScopeAdmin}, nil, time.Now()); err != nil {
+	if _, p.key, err = shortline.NewKey("planet", []shortline.Scope{shortline.ScopeAdmin}, nil,
+		time.Now()); err != nil {
 		return p, err
 	}
 	if before != nil {
@@ -353,7 +357,8 @@ func (p *Planet) startParts(ctx context.Context) error {
 				return err
 			}
 			r.Redis, err = StartRedis(ctx, RedisConfig{Name: string(r.ID) + "-redis", Dir: dir,
-				Keep: p.o.Keep, Settings: p.o.RedisSettings, Output: p.out, Timeout: p.o.Timeout, guard: p.guard, site: p.network.site(r.ID)})
+				Keep: p.o.Keep, Settings: p.o.RedisSettings, Output: p.out, Timeout: p.o.Timeout, guard: p.guard,
+				site: p.network.site(r.ID)})
 			if err != nil || !r.part.Load() {
 				return err
 			}

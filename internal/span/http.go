@@ -13,7 +13,10 @@ func Handler(h http.Handler, provider trace.TracerProvider, more ...otelhttp.Opt
 	if provider == nil {
 		return h
 	}
-	return otelhttp.NewHandler(h, "", append(more, otelhttp.WithTracerProvider(provider), otelhttp.WithPropagators(Propagator),
-		otelhttp.WithMeterProvider(metric.NewMeterProvider()), // Prometheus has ours
-		otelhttp.WithSpanNameFormatter(func(_ string, r *http.Request) string { return r.Method + " " + r.URL.Path }))...)
+	return otelhttp.NewHandler(h,
+		"", append(more, otelhttp.WithTracerProvider(provider), otelhttp.WithPropagators(Propagator),
+			otelhttp.WithMeterProvider(metric.NewMeterProvider()), // Prometheus has ours
+			otelhttp.WithSpanNameFormatter(func(_ string, r *http.Request) string {
+				return r.Method + " " + r.URL.Path
+			}))...)
 }

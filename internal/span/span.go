@@ -55,7 +55,8 @@ func Join(ctx context.Context, name string, kind trace.SpanKind, spans []trace.S
 	if first == nil {
 		return ctx, noop.Span{}
 	}
-	ctx, joined := first.TracerProvider().Tracer(Scope).Start(trace.ContextWithSpan(ctx, first), name, trace.WithSpanKind(kind), trace.WithLinks(links...))
+	ctx, joined := first.TracerProvider().Tracer(Scope).Start(trace.ContextWithSpan(ctx, first), name,
+		trace.WithSpanKind(kind), trace.WithLinks(links...))
 	for _, s := range spans {
 		if s != nil && s != first {
 			s.AddLink(trace.Link{SpanContext: joined.SpanContext()})

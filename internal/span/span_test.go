@@ -52,7 +52,8 @@ func TestJoin(t *testing.T) {
 		t.Fatalf("%d spans", len(got))
 	}
 	flush, commit, doors := got[0], got[1], got[2:]
-	if flush.Parent.SpanID() != commit.SpanContext.SpanID() || flush.Status.Code != codes.Error || flush.Status.Description != "disk full" {
+	if flush.Parent.SpanID() != commit.SpanContext.SpanID() || flush.Status.Code != codes.Error ||
+		flush.Status.Description != "disk full" {
 		t.Errorf("below the joined span: %+v", flush)
 	}
 	if commit.Parent.SpanID() != doors[0].SpanContext.SpanID() || len(commit.Links) != 2 || len(doors[0].Links) != 0 {

@@ -123,11 +123,13 @@ func TestSearchAgainstBruteForce(t *testing.T) {
 		for ref, s := range stores {
 			if words := appendText(nil, &s); p.penalty(words) > 0 && ref%7 != 0 {
 				distance := nearMetres + vectorOf(near).distance(vectorOf(geo.Point{Lat: s.Lat, Lng: s.Lng}))
-				all = append(all, Hit{geo.Ref(ref), p.penalty(words) * distance, bytes.IndexByte(words, endField), s.ID})
+				all = append(all,
+					Hit{geo.Ref(ref), p.penalty(words) * distance, bytes.IndexByte(words, endField), s.ID})
 			}
 		}
 		slices.SortFunc(all, compareHits)
-		want, got := all[:min(len(all), 10)], find(t, x, Query{Text: text, Near: &near, Start: geo.Ref(500 * i), ID: id})
+		want, got := all[:min(len(all), 10)],
+			find(t, x, Query{Text: text, Near: &near, Start: geo.Ref(500 * i), ID: id})
 		if len(got) == 0 || !slices.EqualFunc(got, want, func(ref geo.Ref, h Hit) bool { return ref == h.Ref }) {
 			t.Errorf("%q finds %v, want %v", text, got, want)
 		}

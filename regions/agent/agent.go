@@ -111,7 +111,8 @@ func (c *Config) Validate() error {
 	}
 	for _, id := range slices.Sorted(maps.Keys(c.Peers)) {
 		if _, _, err := net.SplitHostPort(c.Peers[id]); err != nil {
-			faults = append(faults, fmt.Errorf("the address %q of %s is not one such as 10.0.0.5:5432", c.Peers[id], id))
+			faults = append(faults, fmt.Errorf("the address %q of %s is not one such as 10.0.0.5:5432",
+				c.Peers[id], id))
 		}
 		if id == c.Region {
 			faults = append(faults, fmt.Errorf("%s is this region and cannot be its own peer", id))
@@ -121,7 +122,8 @@ func (c *Config) Validate() error {
 		faults = append(faults, errors.New("an empty data folder becomes a new primary or a copy, not both"))
 	}
 	if c.Init.From != "" && len(c.Peers) == 0 { // the region itself may have been removed since
-		faults = append(faults, fmt.Errorf("the data folder is to be a copy of %s, and no other region's address is given", c.Init.From))
+		faults = append(faults,
+			fmt.Errorf("the data folder is to be a copy of %s, and no other region's address is given", c.Init.From))
 	}
 	return errors.Join(faults...)
 }
@@ -202,7 +204,8 @@ func New(cfg Config) (*Agent, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w, or name its folder", err)
 	}
-	a := &Agent{cfg: cfg, tools: tools{programs}, folders: []string{cfg.Data, cfg.Dir}, busy: make(chan struct{}, 1), jobs: make(chan *job, 1)}
+	a := &Agent{cfg: cfg, tools: tools{programs}, folders: []string{cfg.Data, cfg.Dir}, busy: make(chan struct{}, 1),
+		jobs: make(chan *job, 1)}
 	a.busy <- struct{}{}
 	a.metrics = newMetrics(cfg.Registerer)
 	if cfg.Registerer != nil {

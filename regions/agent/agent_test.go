@@ -27,7 +27,9 @@ func TestFailover(t *testing.T) {
 		t.Errorf("status of the primary: %+v", s)
 	}
 	w.exec(a, "INSERT INTO public.t SELECT generate_series(1, 1000)")
-	w.await(a, "both stream", func(s regions.DatabaseStatus) bool { return s.Standbys[b] >= s.Position && s.Standbys[c] >= s.Position })
+	w.await(a, "both stream", func(s regions.DatabaseStatus) bool {
+		return s.Standbys[b] >= s.Position && s.Standbys[c] >= s.Position
+	})
 
 	idle, err := dial(ctx, w.all[a].localDSN("shortline_writer", "shortline"))
 	check(t, err)
@@ -140,7 +142,9 @@ func TestFollowsPastAnUnfinishedRecord(t *testing.T) {
 		}
 		missed = start>>20 != end>>20 // whoever ends in another MiB than the fork is rewound
 		for _, id := range []regions.ID{b, c} {
-			s := w.await(id, "has the beginning of the record", func(s regions.DatabaseStatus) bool { return begun(s) || uint64(s.Position) >= end })
+			s := w.await(id, "has the beginning of the record", func(s regions.DatabaseStatus) bool {
+				return begun(s) || uint64(s.Position) >= end
+			})
 			missed = missed || !begun(s)
 		}
 	}
@@ -165,13 +169,16 @@ func TestFollowsPastAnUnfinishedRecord(t *testing.T) {
 	}
 	_, err = w.all[c].Follow(ctx, w.order(2, 1), b, p.Fork)
 	check(t, err)
-	s := w.await(c, "streaming from b", func(s regions.DatabaseStatus) bool { return streams(s) && s.Upstream == b && s.Timeline == 2 })
+	s := w.await(c, "streaming from b", func(s regions.DatabaseStatus) bool {
+		return streams(s) && s.Upstream == b && s.Timeline == 2
+	})
 	if s.PID != before.PID {
 		t.Error("its server was started anew")
 	}
 	w.exec(b, "CREATE TABLE public.after AS SELECT generate_series(1, 100) AS n")
 	w.await(c, "has the new history", func(regions.DatabaseStatus) bool {
-		return w.query(c, "SELECT coalesce(to_regclass('public.after')::text, '')") != "" && w.query(c, "SELECT count(*) FROM public.after") == "100"
+		return w.query(c, "SELECT coalesce(to_regclass('public.after')::text, '')") != "" &&
+			w.query(c, "SELECT count(*) FROM public.after") == "100"
 	})
 }
 
@@ -203,7 +210,8 @@ func TestFollowsAsDescribed(t *testing.T) {
 		t.Fatal("the new primary says nothing of itself")
 	}
 	u := *p.Upstream
-	if u.Epoch != 2 || u.Timeline != 2 || len(u.Lineage) != 2 || u.History == "" || u.System == "" || !slices.Contains(u.Slots, c) {
+	if u.Epoch != 2 || u.Timeline != 2 || len(u.Lineage) != 2 || u.History == "" || u.System == "" ||
+		!slices.Contains(u.Slots, c) {
 		t.Errorf("the new primary says of itself: %+v", u)
 	}
 	for name, change := range map[string]func(*regions.Upstream){
@@ -237,7 +245,9 @@ func TestFollowsAsDescribed(t *testing.T) {
 			t.Errorf("behind %v: the history is %q, %v", behind, text, err)
 		}
 	}
-	eventually(t, "the server's log says that it knows the timeline", func() bool { return strings.Contains(w.all[c].logSince(0), "new target timeline is 2\n") })
+	eventually(t, "the server's log says that it knows the timeline", func() bool {
+		return strings.Contains(w.all[c].logSince(0), "new target timeline is 2\n")
+	})
 	_, err = w.all[c].FollowKnown(ctx, w.order(2, 1), b, p.Fork, u)
 	check(t, err)
 	// Asked again before it streams, it does not begin anew: over a slow link it would never come to an end.
@@ -252,7 +262,9 @@ func TestFollowsAsDescribed(t *testing.T) {
 	if again := attached(); first.IsZero() || !again.Equal(first) {
 		t.Errorf("attached at %v, and again at %v", first, again)
 	}
-	s := w.await(c, "streaming from b", func(s regions.DatabaseStatus) bool { return streams(s) && s.Upstream == b && s.Timeline == 2 })
+	s := w.await(c, "streaming from b", func(s regions.DatabaseStatus) bool {
+		return streams(s) && s.Upstream == b && s.Timeline == 2
+	})
 	if s.PID != before.PID {
 		t.Error("its server was started anew")
 	}
@@ -320,7 +332,9 @@ func TestLinesUp(t *testing.T) {
 	w.exec(a, "CREATE TABLE before AS SELECT generate_series(1, 100) AS n")
 	_, err = w.all[b].SetSync(ctx, w.order(1, 1), []regions.ID{c}) // its sender gives no priority while it is a standby
 	check(t, err)
-	eventually(t, "c has what b was sent", func() bool { return w.query(c, "SELECT coalesce(to_regclass('public.before')::text, '')") != "" })
+	eventually(t, "c has what b was sent", func() bool {
+		return w.query(c, "SELECT coalesce(to_regclass('public.before')::text, '')") != ""
+	})
 	const receiver = "SELECT coalesce(max(pid), 0)::text FROM pg_stat_wal_receiver"
 	first := w.query(c, receiver)
 
@@ -333,10 +347,14 @@ func TestLinesUp(t *testing.T) {
 	_, err = w.all[c].FollowKnown(ctx, w.order(2, 1), b, p.Fork, *p.Upstream)
 	check(t, err)
 	w.await(b, "a write is confirmed", func(s regions.DatabaseStatus) bool { return s.Standbys[c] > p.Fork })
-	w.await(c, "on the new timeline", func(s regions.DatabaseStatus) bool { return streams(s) && s.Upstream == b && s.Timeline == 2 })
+	w.await(c, "on the new timeline", func(s regions.DatabaseStatus) bool {
+		return streams(s) && s.Upstream == b && s.Timeline == 2
+	})
 	if now := w.query(c, receiver); first == "0" || now != first {
 		t.Errorf("the receiver %s was replaced by %s", first, now)
 	}
 	w.exec(b, "CREATE TABLE after AS SELECT 1 AS n")
-	eventually(t, "c has what b wrote", func() bool { return w.query(c, "SELECT coalesce(to_regclass('public.after')::text, '')") != "" })
+	eventually(t, "c has what b wrote", func() bool {
+		return w.query(c, "SELECT coalesce(to_regclass('public.after')::text, '')") != ""
+	})
 }

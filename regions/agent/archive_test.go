@@ -31,12 +31,14 @@ func TestArchivingIsTold(t *testing.T) {
 	}
 	w.exec(id, "SELECT pg_switch_wal()")
 	eventually(t, "a failure is told", func() bool { return told("shortline_db_archive_failures_total") > 0 })
-	if archived, backup := told("shortline_db_archived_timestamp_seconds"), told("shortline_db_backup_timestamp_seconds"); archived != 0 || backup != 0 {
+	if archived, backup := told("shortline_db_archived_timestamp_seconds"),
+		told("shortline_db_backup_timestamp_seconds"); archived != 0 || backup != 0 {
 		t.Errorf("archived at %v, backed up at %v, and neither was", archived, backup)
 	}
 	check(t, os.WriteFile(mended, nil, 0o644))
 	w.exec(id, "SELECT pg_backup_start('a test', true); SELECT pg_backup_stop(false)")
 	eventually(t, "the log and the backup are told", func() bool {
-		return told("shortline_db_archived_timestamp_seconds") > 1e9 && told("shortline_db_backup_timestamp_seconds") > 1e9
+		return told("shortline_db_archived_timestamp_seconds") > 1e9 &&
+			told("shortline_db_backup_timestamp_seconds") > 1e9
 	})
 }

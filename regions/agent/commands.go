@@ -13,7 +13,9 @@ import (
 func (a *Agent) mem() *memory { return a.memory.Load() }
 
 // command carries out what an order asks for, and returns the status after it.
-func (a *Agent) command(ctx context.Context, name string, o regions.Order, do func(context.Context) error) (s regions.DatabaseStatus, err error) {
+func (a *Agent) command(
+	ctx context.Context, name string, o regions.Order, do func(context.Context) error,
+) (s regions.DatabaseStatus, err error) {
 	err = a.carryOut(ctx, name, o, func(ctx context.Context) error {
 		if err := do(ctx); err != nil {
 			return err
@@ -26,7 +28,9 @@ func (a *Agent) command(ctx context.Context, name string, o regions.Order, do fu
 }
 
 // carryOut does what an order asks for, alone, unless a newer order was seen or a rejoin is under way.
-func (a *Agent) carryOut(ctx context.Context, name string, o regions.Order, do func(context.Context) error) (err error) {
+func (a *Agent) carryOut(
+	ctx context.Context, name string, o regions.Order, do func(context.Context) error,
+) (err error) {
 	began := time.Now()
 	if err = a.lock(ctx); err != nil {
 		return fmt.Errorf("%s: %w", name, err)
@@ -91,7 +95,8 @@ func (a *Agent) detach(ctx context.Context) error {
 	defer conn.done()
 	var receiving, set bool
 	look := func(ctx context.Context) error {
-		return conn.QueryRow(ctx, "SELECT "+receives+", current_setting('primary_conninfo') <> ''").Scan(&receiving, &set)
+		return conn.QueryRow(ctx, "SELECT "+receives+", current_setting('primary_conninfo') <> ''").Scan(&receiving,
+			&set)
 	}
 	if err := look(ctx); err != nil {
 		return err
@@ -166,7 +171,9 @@ func (a *Agent) endSessions(ctx context.Context) error {
 	var old []int32
 	const which = `backend_type = 'client backend' AND pid <> pg_backend_pid() AND usename <> $1
 		AND application_name IS DISTINCT FROM nullif($2, '') AND usename NOT IN (SELECT rolname FROM pg_roles WHERE rolsuper)`
-	if err := conn.QueryRow(ctx, `SELECT coalesce(array_agg(pid), '{}') FROM pg_stat_activity WHERE xact_start IS NOT NULL AND `+which, RoleAgent, a.cfg.Readers).Scan(&old); err != nil {
+	if err := conn.QueryRow(ctx,
+		`SELECT coalesce(array_agg(pid), '{}') FROM pg_stat_activity WHERE xact_start IS NOT NULL AND `+which,
+		RoleAgent, a.cfg.Readers).Scan(&old); err != nil {
 		return err
 	}
 	if len(old) == 0 {
@@ -174,7 +181,9 @@ func (a *Agent) endSessions(ctx context.Context) error {
 	}
 	return poll(ctx, "older sessions have ended", 2*time.Millisecond, func(ctx context.Context) (bool, error) {
 		var left int
-		err := conn.QueryRow(ctx, `SELECT count(pg_terminate_backend(pid)) FROM pg_stat_activity WHERE pid = ANY($3) AND `+which, RoleAgent, a.cfg.Readers, old).Scan(&left)
+		err := conn.QueryRow(ctx,
+			`SELECT count(pg_terminate_backend(pid)) FROM pg_stat_activity WHERE pid = ANY($3) AND `+which, RoleAgent,
+			a.cfg.Readers, old).Scan(&left)
 		return left == 0, err
 	})
 }
@@ -212,12 +221,15 @@ func (a *Agent) names(ctx context.Context, sync []regions.ID, fork regions.LSN) 
 		return err
 	}
 	defer conn.done()
-	return poll(ctx, "the senders of the log have the names", 2*time.Millisecond, func(ctx context.Context) (bool, error) {
-		var ok bool
-		err := conn.QueryRow(ctx, `SELECT pg_is_in_recovery() OR coalesce(bool_and((sync_priority > 0) = (application_name = ANY($1))), true)
-			FROM pg_stat_replication WHERE state = 'streaming' AND sent_lsn - '0/0' > $2::numeric`, names, int64(fork)).Scan(&ok)
-		return ok, err
-	})
+	return poll(ctx, "the senders of the log have the names", 2*time.Millisecond,
+		func(ctx context.Context) (bool, error) {
+			var ok bool
+			err := conn.QueryRow(ctx,
+				`SELECT pg_is_in_recovery() OR coalesce(bool_and((sync_priority > 0) = (application_name = ANY($1))), true)
+			FROM pg_stat_replication WHERE state = 'streaming' AND sent_lsn - '0/0' > $2::numeric`, names, int64(fork)).
+				Scan(&ok)
+			return ok, err
+		})
 }
 
 // Checkpoint implements regions.Database.
@@ -320,14 +332,18 @@ func (a *Agent) promotable(ctx context.Context) (standby bool, err error) {
 	err = a.ask(ctx, `SELECT pg_is_in_recovery(), `+receives+`, current_setting('primary_conninfo') <> '',
 		CASE WHEN pg_is_in_recovery() THEN pg_is_wal_replay_paused() ELSE false END,
 		concat(current_setting('recovery_target'), current_setting('recovery_target_lsn'), current_setting('recovery_target_name'),
-			current_setting('recovery_target_time'), current_setting('recovery_target_xid'))`, nil, &standby, &receiving, &attached, &paused, &target)
+			current_setting('recovery_target_time'), current_setting('recovery_target_xid'))`, nil, &standby,
+		&receiving, &attached, &paused, &target)
 	switch {
 	case err != nil || !standby:
 		return false, err
 	case receiving || attached:
-		return false, fmt.Errorf("it still follows %s; detach it first: %w", a.mem().get().Upstream, regions.ErrWrongRole)
+		return false, fmt.Errorf("it still follows %s; detach it first: %w",
+			a.mem().get().Upstream, regions.ErrWrongRole)
 	case target != "":
-		return false, fmt.Errorf("a recovery target (%s) is set, which would end its history early; reset recovery_target*", target)
+		return false,
+			fmt.Errorf("a recovery target (%s) is set, which would end its history early; reset recovery_target*",
+				target)
 	case paused:
 		return true, a.do(ctx, "SELECT pg_wal_replay_resume()")
 	}
@@ -361,7 +377,8 @@ func (a *Agent) leaveRecovery(ctx context.Context) error {
 // placeOf tells the timeline of a primary and where it left the one before.
 func (a *Agent) placeOf(ctx context.Context, epoch uint64) (regions.Promotion, error) {
 	p := regions.Promotion{Epoch: epoch}
-	err := a.ask(ctx, "SELECT ('x' || left(pg_walfile_name(pg_current_wal_flush_lsn()), 8))::bit(32)::int", nil, &p.Timeline)
+	err := a.ask(ctx, "SELECT ('x' || left(pg_walfile_name(pg_current_wal_flush_lsn()), 8))::bit(32)::int",
+		nil, &p.Timeline)
 	if err != nil {
 		return p, err
 	}

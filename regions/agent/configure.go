@@ -18,8 +18,10 @@ import (
 )
 
 // fixed are settings that nobody changes from afar: the agent sets them itself, or what Shortline promises rests on them.
-var fixed = []string{conninfo, slotName, syncNames, readOnly, "listen_addresses", "port", "unix_socket_directories", "unix_socket_permissions", "cluster_name",
-	"data_directory", "config_file", "hba_file", "ident_file", "external_pid_file", "hot_standby", "wal_level", "wal_log_hints", "synchronous_commit", "fsync",
+var fixed = []string{conninfo, slotName, syncNames, readOnly, "listen_addresses", "port", "unix_socket_directories",
+	"unix_socket_permissions", "cluster_name",
+	"data_directory", "config_file", "hba_file", "ident_file", "external_pid_file", "hot_standby", "wal_level",
+	"wal_log_hints", "synchronous_commit", "fsync",
 	"full_page_writes", "logging_collector", "log_destination", "lc_messages", "password_encryption"}
 
 // runs are settings that name programs and libraries: an admin key must not be enough to run something on the machine.
@@ -29,7 +31,9 @@ var settingName = regexp.MustCompile(`^[a-z_][a-z0-9_]*(\.[a-z_][a-z0-9_]*)?$`)
 
 // Settings implements regions.Configurer. It writes the file of ALTER SYSTEM, which every copy and rewind takes along, and which can be mended while the
 // server does not start.
-func (a *Agent) Settings(ctx context.Context, o regions.Order, change map[string]string) (all []regions.Setting, err error) {
+func (a *Agent) Settings(
+	ctx context.Context, o regions.Order, change map[string]string,
+) (all []regions.Setting, err error) {
 	if a.mem() == nil {
 		return nil, errors.New("the agent is starting")
 	}
@@ -131,7 +135,8 @@ func (a *Agent) tellSettings(ctx context.Context, more []string) ([]regions.Sett
 	for i := range all {
 		var now string
 		var pending, enlarged bool // enlarged: it is what a standby was started with because it needs that much
-		err := conn.QueryRow(ctx, "SELECT setting, current_setting(name), pending_restart, source = 'command line' FROM pg_settings WHERE lower(name) = $1", all[i].Name).
+		err := conn.QueryRow(ctx, "SELECT setting, current_setting(name), pending_restart, source = 'command line' "+
+			"FROM pg_settings WHERE lower(name) = $1", all[i].Name).
 			Scan(&now, &all[i].Value, &pending, &enlarged)
 		if err != nil || !pending && !enlarged { // it may be a name that an extension knows
 			continue

@@ -23,9 +23,11 @@ func TestChangeSettings(t *testing.T) {
 	t.Parallel()
 	w, id := alone(t)
 	ctx, o, a := deadline(t), w.order(1, 1), w.all[id]
-	all, err := a.Settings(ctx, o, map[string]string{"work_mem": "9MB", "max_connections": "70", "shared_buffers": "17MB"})
+	all, err := a.Settings(ctx, o,
+		map[string]string{"work_mem": "9MB", "max_connections": "70", "shared_buffers": "17MB"})
 	check(t, err)
-	for _, want := range []regions.Setting{{Name: "work_mem", Value: "9MB", Given: "9MB"}, {Name: "max_connections", Value: "50", Given: "70", Next: "70"},
+	for _, want := range []regions.Setting{{Name: "work_mem", Value: "9MB", Given: "9MB"},
+		{Name: "max_connections", Value: "50", Given: "70", Next: "70"},
 		{Name: "shared_buffers", Value: "16MB", Given: "17MB", Next: "17MB"}, {Name: "max_wal_senders", Value: "16"}} {
 		if got := of(t, all, want.Name); got != want {
 			t.Errorf("%+v, want %+v", got, want)
@@ -51,7 +53,9 @@ func TestChangeSettings(t *testing.T) {
 
 	pid := w.await(id, "primary", isPrimary).PID
 	check(t, a.Restart(ctx, o))
-	s := w.await(id, "restarted", func(s regions.DatabaseStatus) bool { return s.Role == regions.RolePrimary && s.PID != pid })
+	s := w.await(id, "restarted", func(s regions.DatabaseStatus) bool {
+		return s.Role == regions.RolePrimary && s.PID != pid
+	})
 	if !s.Fenced || s.Err != "" {
 		t.Errorf("after a restart: %+v", s)
 	}

@@ -41,7 +41,8 @@ func sqlState(err error) string {
 // localDSN is how to reach this server as a role, through the socket.
 func (a *Agent) localDSN(role, database string) string {
 	_, port, _ := splitAddr(a.cfg.Listen)
-	return fmt.Sprintf("host=%s port=%s user=%s dbname=%s sslmode=disable application_name=shortline-db connect_timeout=5",
+	return fmt.Sprintf(
+		"host=%s port=%s user=%s dbname=%s sslmode=disable application_name=shortline-db connect_timeout=5",
 		launch.QuoteConninfo(a.sockets()), port, role, database)
 }
 
@@ -215,7 +216,9 @@ func (a *Agent) set(ctx context.Context, values ...setting) error {
 	// The server reads the settings, and tells all its sessions to, before it takes another connection.
 	told := make(chan error, 1)
 	go func() { told <- a.knock(ctx) }()
-	err = poll(ctx, "the settings are in force", 3*time.Millisecond, func(ctx context.Context) (bool, error) { return inForce(ctx, conn.Conn, values) })
+	err = poll(ctx, "the settings are in force", 3*time.Millisecond, func(ctx context.Context) (bool, error) {
+		return inForce(ctx, conn.Conn, values)
+	})
 	return errors.Join(err, <-told)
 }
 
@@ -408,7 +411,8 @@ type lineage map[uint64]regions.Beginning
 // readLineage reads the epoch of the control row and how each epoch began; nothing where there are no such tables.
 func readLineage(ctx context.Context, conn *pgx.Conn) (epoch uint64, l lineage, err error) {
 	var epochs []byte
-	err = conn.QueryRow(ctx, `SELECT epoch, (SELECT coalesce(json_object_agg(epoch, json_build_object('xid', xid::text, 'at', began_at::text)), '{}') FROM shortline.epochs)::text
+	err = conn.QueryRow(ctx,
+		`SELECT epoch, (SELECT coalesce(json_object_agg(epoch, json_build_object('xid', xid::text, 'at', began_at::text)), '{}') FROM shortline.epochs)::text
 		FROM shortline.control WHERE one`).Scan(&epoch, &epochs)
 	if sqlState(err) == stateNoTable { // or it has no epochs, as before version 2 of the schema
 		epochs, err = nil, conn.QueryRow(ctx, "SELECT epoch FROM shortline.control WHERE one").Scan(&epoch)

@@ -80,7 +80,8 @@ func (a *Agent) initdb(ctx context.Context, dir string, segment uint64, checksum
 	if err := a.tools.folder(dir); err != nil {
 		return err
 	}
-	args := []string{"-D", dir, "-U", superuser, "--encoding=UTF8", "--locale=C", "--data-checksums", "--no-instructions",
+	args := []string{"-D", dir, "-U", superuser, "--encoding=UTF8", "--locale=C", "--data-checksums",
+		"--no-instructions",
 		fmt.Sprintf("--wal-segsize=%d", segment>>20), "--auth-local=trust", "--auth-host=scram-sha-256"}
 	_, err := a.tools.run(ctx, a.tools.Command("initdb", a.unsynced(args)...), nil)
 	if err == nil && !checksums { // initdb has no option for this that all versions know
@@ -92,7 +93,8 @@ func (a *Agent) initdb(ctx context.Context, dir string, segment uint64, checksum
 // bare leaves out what is a comment in the file that initdb has made. Each process reads all of it whenever a setting changes, and
 // half of its 800 lines' time is the comments'.
 func bare(conf string) string {
-	text := "# What initdb has chosen; the settings for Shortline are in " + ownConf + ", and postgresql.conf.sample of the installation explains all there are.\n"
+	text := "# What initdb has chosen; the settings for Shortline are in " + ownConf +
+		", and postgresql.conf.sample of the installation explains all there are.\n"
 	for line := range strings.Lines(conf) {
 		if set, _, _ := strings.Cut(line, "#"); strings.TrimSpace(set) != "" {
 			text += strings.TrimSpace(set) + "\n"
@@ -155,7 +157,9 @@ func (a *Agent) create(ctx context.Context) (err error) {
 		return err
 	}
 	a.fresh = true
-	return a.mem().update(func(r *remembered) { r.System, r.Role, r.Confirmed, r.Made = c.system, regions.RolePrimary, true, true })
+	return a.mem().update(func(r *remembered) {
+		r.System, r.Role, r.Confirmed, r.Made = c.system, regions.RolePrimary, true, true
+	})
 }
 
 // populate makes the database and the roles, as the superuser.
@@ -182,7 +186,8 @@ func (a *Agent) populate(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := asSuper(a.cfg.Database, grants+fmt.Sprintf("\nALTER ROLE %s PASSWORD %s;", RoleReplicator, quoteLiteral(password))); err != nil {
+	if err := asSuper(a.cfg.Database,
+		grants+fmt.Sprintf("\nALTER ROLE %s PASSWORD %s;", RoleReplicator, quoteLiteral(password))); err != nil {
 		return fmt.Errorf("make the agent's roles: %w", err)
 	}
 	return nil

@@ -185,7 +185,8 @@ type mayMove bool
 // believe makes a status of what the program printed, unless that contradicts itself or what it printed before.
 func (e *Exec) believe(out execStatus, moved mayMove) (s regions.DatabaseStatus, err error) {
 	m := e.memory.get()
-	s = regions.DatabaseStatus{Region: e.cfg.Region, Order: m.Order, Role: out.Role, System: out.System, Epoch: out.Epoch, Timeline: out.Timeline,
+	s = regions.DatabaseStatus{Region: e.cfg.Region, Order: m.Order, Role: out.Role, System: out.System,
+		Epoch: out.Epoch, Timeline: out.Timeline,
 		Upstream: out.Upstream, Streaming: out.Streaming, ReadOnly: out.ReadOnly, Sync: out.Sync, At: time.Now()}
 	if out.Role == regions.RoleDown || out.Role == regions.RoleStarting || out.Role == regions.RoleRejoin {
 		return s, nil
@@ -238,7 +239,8 @@ func (e *Exec) believe(out execStatus, moved mayMove) (s regions.DatabaseStatus,
 		}
 	}
 	if err := errors.Join(faults...); err != nil {
-		return regions.DatabaseStatus{}, fmt.Errorf("the program that commands the database contradicts itself: %s", strings.ReplaceAll(err.Error(), "\n", "; "))
+		return regions.DatabaseStatus{}, fmt.Errorf("the program that commands the database contradicts itself: %s",
+			strings.ReplaceAll(err.Error(), "\n", "; "))
 	}
 	if m.System == "" {
 		if err := e.memory.update(func(r *remembered) { r.System = s.System }); err != nil {
@@ -285,7 +287,9 @@ func (e *Exec) Status(ctx context.Context) (regions.DatabaseStatus, error) {
 }
 
 // command runs a verb and looks at the server afterwards; holds says what must be true then.
-func (e *Exec) command(ctx context.Context, limit time.Duration, in execRequest, moved mayMove, holds func(regions.DatabaseStatus) error) (s regions.DatabaseStatus, err error) {
+func (e *Exec) command(
+	ctx context.Context, limit time.Duration, in execRequest, moved mayMove, holds func(regions.DatabaseStatus) error,
+) (s regions.DatabaseStatus, err error) {
 	if err := e.lock(ctx); err != nil {
 		return s, fmt.Errorf("%s: %w", in.Verb, err)
 	}
@@ -313,44 +317,49 @@ func (e *Exec) command(ctx context.Context, limit time.Duration, in execRequest,
 
 // Detach implements regions.Database. The position is looked at twice: it must not move any more.
 func (e *Exec) Detach(ctx context.Context, o regions.Order) (regions.DatabaseStatus, error) {
-	return e.command(ctx, e.cfg.Timeout, execRequest{Verb: "detach", Order: o}, false, func(s regions.DatabaseStatus) error {
-		if s.Role != regions.RoleStandby || s.Streaming || s.Upstream != "" {
-			return fmt.Errorf("the server is a %s that streams from %q", s.Role, s.Upstream)
-		}
-		again, err := e.look(ctx, false)
-		if err != nil {
-			return err
-		}
-		if again.Position != s.Position || again.Streaming {
-			return fmt.Errorf("the position still moves, from %s to %s", s.Position, again.Position)
-		}
-		return nil
-	})
+	return e.command(ctx, e.cfg.Timeout, execRequest{Verb: "detach", Order: o}, false,
+		func(s regions.DatabaseStatus) error {
+			if s.Role != regions.RoleStandby || s.Streaming || s.Upstream != "" {
+				return fmt.Errorf("the server is a %s that streams from %q", s.Role, s.Upstream)
+			}
+			again, err := e.look(ctx, false)
+			if err != nil {
+				return err
+			}
+			if again.Position != s.Position || again.Streaming {
+				return fmt.Errorf("the position still moves, from %s to %s", s.Position, again.Position)
+			}
+			return nil
+		})
 }
 
 // ReadOnly implements regions.Database.
 func (e *Exec) ReadOnly(ctx context.Context, o regions.Order, on bool) (regions.DatabaseStatus, error) {
-	return e.command(ctx, e.cfg.Timeout, execRequest{Verb: "read-only", Order: o, On: &on}, false, func(s regions.DatabaseStatus) error {
-		if s.Role != regions.RolePrimary || s.ReadOnly != on {
-			return fmt.Errorf("the server is a %s with read_only %v", s.Role, s.ReadOnly)
-		}
-		return nil
-	})
+	return e.command(ctx, e.cfg.Timeout, execRequest{Verb: "read-only", Order: o, On: &on}, false,
+		func(s regions.DatabaseStatus) error {
+			if s.Role != regions.RolePrimary || s.ReadOnly != on {
+				return fmt.Errorf("the server is a %s with read_only %v", s.Role, s.ReadOnly)
+			}
+			return nil
+		})
 }
 
 // SetSync implements regions.Database.
 func (e *Exec) SetSync(ctx context.Context, o regions.Order, sync []regions.ID) (regions.DatabaseStatus, error) {
-	return e.command(ctx, e.cfg.Timeout, execRequest{Verb: "set-sync", Order: o, Sync: sync}, false, func(s regions.DatabaseStatus) error {
-		want, got := slices.Sorted(slices.Values(sync)), slices.Sorted(slices.Values(s.Sync))
-		if s.Role == regions.RolePrimary && !slices.Equal(want, got) {
-			return fmt.Errorf("the server waits for %v", got)
-		}
-		return nil
-	})
+	return e.command(ctx, e.cfg.Timeout, execRequest{Verb: "set-sync", Order: o, Sync: sync}, false,
+		func(s regions.DatabaseStatus) error {
+			want, got := slices.Sorted(slices.Values(sync)), slices.Sorted(slices.Values(s.Sync))
+			if s.Role == regions.RolePrimary && !slices.Equal(want, got) {
+				return fmt.Errorf("the server waits for %v", got)
+			}
+			return nil
+		})
 }
 
 // Follow implements regions.Database.
-func (e *Exec) Follow(ctx context.Context, o regions.Order, primary regions.ID, fork regions.LSN) (regions.DatabaseStatus, error) {
+func (e *Exec) Follow(
+	ctx context.Context, o regions.Order, primary regions.ID, fork regions.LSN,
+) (regions.DatabaseStatus, error) {
 	in := execRequest{Verb: "follow", Order: o, Primary: primary}
 	if fork != 0 {
 		in.Fork = fork.String()
@@ -454,7 +463,8 @@ func (e *Exec) promote(ctx context.Context, o regions.Order, epoch uint64) (p re
 		return p, err
 	}
 	if now.Role != regions.RolePrimary || now.Epoch != epoch {
-		return p, fmt.Errorf("the program says that it is done, but the server is a %s in epoch %d", now.Role, now.Epoch)
+		return p, fmt.Errorf("the program says that it is done, but the server is a %s in epoch %d",
+			now.Role, now.Epoch)
 	}
 	return p, e.memory.update(func(r *remembered) { r.Role, r.Epoch, r.Upstream = regions.RolePrimary, epoch, "" })
 }

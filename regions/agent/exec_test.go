@@ -21,7 +21,8 @@ func program(t *testing.T, verbs string) (e *Exec, say func(status string)) {
 	check(t, os.WriteFile(path, []byte(script), 0o700))
 	say = func(status string) { check(t, os.WriteFile(filepath.Join(dir, "status"), []byte(status), 0o600)) }
 	say(execStandby)
-	e, err := NewExec(ExecConfig{Region: "eu-west", Dir: filepath.Join(dir, "agent"), Command: []string{path}, Timeout: 5 * time.Second,
+	e, err := NewExec(ExecConfig{Region: "eu-west", Dir: filepath.Join(dir, "agent"), Command: []string{path},
+		Timeout: 5 * time.Second,
 		BeginEpoch: func(_ context.Context, epoch uint64, fork regions.LSN) error {
 			if epoch != 2 || fork != 0x3000010 {
 				return errors.New("another epoch or fork")
@@ -34,11 +35,14 @@ func program(t *testing.T, verbs string) (e *Exec, say func(status string)) {
 }
 
 const (
-	execStandby  = `{"role":"standby","system":"7","epoch":1,"timeline":1,"position":"0/3000000","upstream":"us-east","streaming":true}`
+	execStandby = `{"role":"standby","system":"7","epoch":1,"timeline":1,"position":"0/3000000",` +
+		`"upstream":"us-east","streaming":true}`
 	execDetached = `{"role":"standby","system":"7","epoch":1,"timeline":1,"position":"0/3000010"}`
 	execPromoted = `{"role":"primary","system":"7","epoch":1,"timeline":2,"position":"0/3000080"}`
-	execPrimary  = `{"role":"primary","system":"7","epoch":2,"timeline":2,"position":"0/3000100","sync":["ap-south"],"standbys":{"ap-south":"0/3000100"}}`
-	execFollows  = `{"role":"standby","system":"7","epoch":2,"timeline":3,"position":"0/3000110","upstream":"ap-south","streaming":true}`
+	execPrimary  = `{"role":"primary","system":"7","epoch":2,"timeline":2,"position":"0/3000100","sync":["ap-south"],` +
+		`"standbys":{"ap-south":"0/3000100"}}`
+	execFollows = `{"role":"standby","system":"7","epoch":2,"timeline":3,"position":"0/3000110",` +
+		`"upstream":"ap-south","streaming":true}`
 )
 
 func TestExec(t *testing.T) {
@@ -102,17 +106,26 @@ func TestExecRefuses(t *testing.T) {
 		{"prints too much", "detach) head -c 2000000 /dev/zero;;", execStandby, execStandby, detach, "more than"},
 		{"prints a field that is not known", "", execStandby, `{"rule":"primary"}`, status, "unknown field"},
 		{"says that it detached", "detach) echo '{}';;", execStandby, execStandby, detach, `streams from "us-east"`},
-		{"a position that goes back", "", execStandby, strings.Replace(execStandby, "0/3000000", "0/2FFFFFF", 1), status, "went back"},
+		{"a position that goes back", "", execStandby, strings.Replace(execStandby, "0/3000000", "0/2FFFFFF", 1),
+			status, "went back"},
 		{"a timeline that goes back", "", execPrimary, execStandby, status, "timeline went back"},
 		{"another server", "", execStandby, strings.Replace(execStandby, `"7"`, `"8"`, 1), status, "database system"},
-		{"no position", "", execStandby, `{"role":"standby","system":"7","timeline":1,"position":"lots"}`, status, "is none"},
-		{"a primary that streams", "", execStandby, strings.Replace(execStandby, `"standby"`, `"primary"`, 1), status, "cannot stream"},
-		{"a standby that is ahead", "", execPrimary, strings.Replace(execPrimary, `"ap-south":"0/3000100"`, `"ap-south":"0/4000100"`, 1), status, "past the primary's own"},
-		{"a role that is none", "", execStandby, `{"role":"leader","system":"7","timeline":1,"position":"0/3000000"}`, status, "is not primary"},
-		{"says that it promoted", "promote) echo '{\"fork\":\"0/3000010\"}';;", execDetached, execDetached, promote, "the server is a standby"},
+		{"no position", "", execStandby, `{"role":"standby","system":"7","timeline":1,"position":"lots"}`,
+			status, "is none"},
+		{"a primary that streams", "", execStandby, strings.Replace(execStandby, `"standby"`, `"primary"`, 1), status,
+			"cannot stream"},
+		{"a standby that is ahead", "", execPrimary,
+			strings.Replace(execPrimary, `"ap-south":"0/3000100"`, `"ap-south":"0/4000100"`, 1), status,
+			"past the primary's own"},
+		{"a role that is none", "", execStandby, `{"role":"leader","system":"7","timeline":1,"position":"0/3000000"}`,
+			status, "is not primary"},
+		{"says that it promoted", "promote) echo '{\"fork\":\"0/3000010\"}';;", execDetached, execDetached, promote,
+			"the server is a standby"},
 		{"promotes what still streams", "promote) exit 1;;", execStandby, execStandby, promote, "detach it first"},
-		{"a fork far away", "promote) echo '" + execPromoted + "' > $D/status; echo '{\"fork\":\"0/9000010\"}';;", execDetached, execDetached, promote, "tells the fork"},
-		{"no fork", "promote) echo '" + execPromoted + "' > $D/status; echo '{}';;", execDetached, execDetached, promote, "did not tell the fork"},
+		{"a fork far away", "promote) echo '" + execPromoted + "' > $D/status; echo '{\"fork\":\"0/9000010\"}';;",
+			execDetached, execDetached, promote, "tells the fork"},
+		{"no fork", "promote) echo '" + execPromoted + "' > $D/status; echo '{}';;", execDetached, execDetached,
+			promote, "did not tell the fork"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			e, say := program(t, test.verbs)
@@ -137,7 +150,8 @@ func TestExecPassesOnRegionsAlone(t *testing.T) {
 	t.Parallel()
 	e, _ := program(t, `follow|set-sync) touch $D/told; echo '{}';;`)
 	told := filepath.Join(filepath.Dir(e.cfg.Command[0]), "told")
-	for _, name := range []regions.ID{"", "http://169.254.169.254/latest/meta-data", "127.0.0.1:5432", "10.0.0.1", "db.example", "us-east host=evil", "us-east;id", "$(id)", "`id`",
+	for _, name := range []regions.ID{"", "http://169.254.169.254/latest/meta-data", "127.0.0.1:5432", "10.0.0.1",
+		"db.example", "us-east host=evil", "us-east;id", "$(id)", "`id`",
 		"us-east\nverb", `us-east","*`, "'; DROP TABLE x; --", "--upload-pack=id", "../us-east", "*"} {
 		o := regions.Order{Epoch: 2, Attempt: 1}
 		for verb, do := range map[string]func() error{
@@ -164,10 +178,12 @@ func TestExecGoesOnReceiving(t *testing.T) {
 	e, _ := program(t, `detach) touch $D/detached; echo '{}';;`)
 	script, err := os.ReadFile(e.cfg.Command[0])
 	check(t, err)
-	moving := strings.Replace(string(script), "status) cat $D/status;;", `status) echo x >> $D/count; n=$(wc -l < $D/count)
+	moving := strings.Replace(string(script), "status) cat $D/status;;",
+		`status) echo x >> $D/count; n=$(wc -l < $D/count)
 echo '{"role":"standby","system":"7","epoch":1,"timeline":1,"position":"0/300000'$n'"}';;`, 1)
 	check(t, os.WriteFile(e.cfg.Command[0], []byte(moving), 0o700))
-	if _, err := e.Detach(deadline(t), regions.Order{Epoch: 2}); err == nil || !strings.Contains(err.Error(), "still moves") {
+	if _, err := e.Detach(deadline(t), regions.Order{Epoch: 2}); err == nil ||
+		!strings.Contains(err.Error(), "still moves") {
 		t.Error(err)
 	}
 }

@@ -55,12 +55,17 @@ func (a *Agent) export(ctx context.Context, j *job, me self, fork regions.LSN, u
 		return err
 	}
 	now := time.Now().UTC()
-	name := cmp.Or(a.mem().get().Rejoin.Exported, filepath.Join(dir, fmt.Sprintf("%s-epoch-%d-%s.ndjson", a.cfg.Region, me.epoch, now.Format("20060102T150405Z"))))
+	name := cmp.Or(a.mem().get().Rejoin.Exported,
+		filepath.Join(dir,
+			fmt.Sprintf("%s-epoch-%d-%s.ndjson", a.cfg.Region, me.epoch, now.Format("20060102T150405Z"))))
 	if err := a.note(func(r *rejoin) { r.Exported = name }); err != nil {
 		return err
 	}
-	header := LostHeader{Format: LostFormat, About: lostAbout, Region: a.cfg.Region, System: u.system, Primary: a.mem().get().Rejoin.Primary, Epoch: me.epoch, Fork: fork, End: me.position, Written: now}
-	lost, err := a.writeLost(ctx, name, header, xids, func(done int) { j.step("export", int64(done), int64(len(xids))) })
+	header := LostHeader{Format: LostFormat, About: lostAbout, Region: a.cfg.Region, System: u.system,
+		Primary: a.mem().get().Rejoin.Primary, Epoch: me.epoch, Fork: fork, End: me.position, Written: now}
+	lost, err := a.writeLost(ctx, name, header, xids, func(done int) {
+		j.step("export", int64(done), int64(len(xids)))
+	})
 	if err != nil {
 		_ = os.Remove(name + ".new")
 		return err
@@ -72,7 +77,8 @@ func (a *Agent) export(ctx context.Context, j *job, me self, fork regions.LSN, u
 	a.cfg.reached("exported")
 	a.metrics.lost.Add(float64(lost))
 	j.saved(name, lost)
-	a.cfg.Log.Warn("writes that only this server had are saved", "file", name, "changes", lost, "transactions", len(xids), "fork", fork, "end", me.position)
+	a.cfg.Log.Warn("writes that only this server had are saved", "file", name, "changes", lost,
+		"transactions", len(xids), "fork", fork, "end", me.position)
 	return a.note(func(r *rejoin) { r.Saved, r.Exported, r.Lost = true, name, lost })
 }
 
@@ -128,7 +134,8 @@ func (a *Agent) commitsPast(ctx context.Context, mine history, me self, fork reg
 		return nil, err
 	}
 	var segment uint64
-	if err := a.ask(ctx, "SELECT setting::int8 FROM pg_settings WHERE name = 'wal_segment_size'", nil, &segment); err != nil {
+	if err := a.ask(ctx, "SELECT setting::int8 FROM pg_settings WHERE name = 'wal_segment_size'", nil,
+		&segment); err != nil {
 		return nil, err
 	}
 	begin := regions.LSN(0)
@@ -170,7 +177,8 @@ func segmentName(timeline uint32, at regions.LSN, size uint64) string {
 // endOfLog tells whether pg_waldump stopped where the log does.
 func endOfLog(err error) bool {
 	text := err.Error()
-	return strings.Contains(text, "error in WAL record at") || strings.Contains(text, "invalid record length") || strings.Contains(text, "could not find a valid record")
+	return strings.Contains(text, "error in WAL record at") || strings.Contains(text, "invalid record length") ||
+		strings.Contains(text, "could not find a valid record")
 }
 
 // fullXID completes the 32 bits that the log has of a transaction's number; next is the one that comes next.
@@ -183,7 +191,9 @@ func fullXID(short, next uint64) uint64 {
 }
 
 // writeLost writes the file; it is on disk under its name when the error is nil.
-func (a *Agent) writeLost(ctx context.Context, name string, h LostHeader, xids []uint64, progress func(int)) (lost int, err error) {
+func (a *Agent) writeLost(
+	ctx context.Context, name string, h LostHeader, xids []uint64, progress func(int),
+) (lost int, err error) {
 	f, err := os.OpenFile(name+".new", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err != nil {
 		return 0, err
@@ -241,7 +251,8 @@ func readTransactions(ctx context.Context, conn *pgx.Conn, xids []uint64) (map[u
 		full[short[i]] = x
 	}
 	all := map[uint64]*LostTransaction{}
-	rows, err := conn.Query(ctx, `SELECT xid::text::int8, epoch, committed_at, kind, rev, subject, length, observed_at, hash, coalesce(body, ''),
+	rows, err := conn.Query(ctx,
+		`SELECT xid::text::int8, epoch, committed_at, kind, rev, subject, length, observed_at, hash, coalesce(body, ''),
 		coalesce(to_jsonb(c)->>'notes', '') -- a schema of before has no such column
 		FROM shortline.changes c WHERE xid = ANY($1::text[]::xid8[]) ORDER BY xid, id`, long)
 	if err != nil {
@@ -254,30 +265,31 @@ func readTransactions(ctx context.Context, conn *pgx.Conn, xids []uint64) (map[u
 	var observed *time.Time
 	var hash []byte
 	var subject, body, notes string
-	_, err = pgx.ForEachRow(rows, []any{&xid, &epoch, &at, &kind, &rev, &subject, &length, &observed, &hash, &body, &notes}, func() error {
-		name, known := kindNames[kind]
-		if !known {
-			return nil // the beginning of an epoch
-		}
-		tx := all[xid]
-		if tx == nil {
-			tx = &LostTransaction{XID: xid, Epoch: epoch, At: at.UTC()}
-			all[xid] = tx
-		}
-		c := LostChange{Kind: name, ID: subject, Rev: rev, Length: length, Hash: bytes.Clone(hash)}
-		if observed != nil {
-			t := observed.UTC()
-			c.ObservedAt = &t
-		}
-		if body != "" {
-			c.Body = json.RawMessage(body)
-		}
-		if notes != "" {
-			c.Notes = json.RawMessage(notes)
-		}
-		tx.Changes = append(tx.Changes, c)
-		return nil
-	})
+	_, err = pgx.ForEachRow(rows,
+		[]any{&xid, &epoch, &at, &kind, &rev, &subject, &length, &observed, &hash, &body, &notes}, func() error {
+			name, known := kindNames[kind]
+			if !known {
+				return nil // the beginning of an epoch
+			}
+			tx := all[xid]
+			if tx == nil {
+				tx = &LostTransaction{XID: xid, Epoch: epoch, At: at.UTC()}
+				all[xid] = tx
+			}
+			c := LostChange{Kind: name, ID: subject, Rev: rev, Length: length, Hash: bytes.Clone(hash)}
+			if observed != nil {
+				t := observed.UTC()
+				c.ObservedAt = &t
+			}
+			if body != "" {
+				c.Body = json.RawMessage(body)
+			}
+			if notes != "" {
+				c.Notes = json.RawMessage(notes)
+			}
+			tx.Changes = append(tx.Changes, c)
+			return nil
+		})
 	if err != nil {
 		return nil, fmt.Errorf("read the changes: %w", err)
 	}
@@ -288,7 +300,9 @@ func readTransactions(ctx context.Context, conn *pgx.Conn, xids []uint64) (map[u
 var kindNames = map[int]string{1: "store", 2: "store-deleted", 3: "queue", 4: "key"}
 
 // readRequests adds the idempotency keys: their rows were made by the transactions.
-func readRequests(ctx context.Context, conn *pgx.Conn, short []string, full map[string]uint64, all map[uint64]*LostTransaction) error {
+func readRequests(
+	ctx context.Context, conn *pgx.Conn, short []string, full map[string]uint64, all map[uint64]*LostTransaction,
+) error {
 	var since *time.Time
 	for _, tx := range all {
 		if since == nil || tx.At.Before(*since) {
@@ -308,7 +322,9 @@ func readRequests(ctx context.Context, conn *pgx.Conn, short []string, full map[
 	var expires time.Time
 	_, err = pgx.ForEachRow(rows, []any{&xmin, &scope, &key, &hash, &answer, &expires}, func() error {
 		if tx := all[full[xmin]]; tx != nil {
-			r := LostRequest{Scope: string(scope), Key: string(key), BodyHash: bytes.Clone(hash), Expires: expires.UTC()}
+			r := LostRequest{
+				Scope: string(scope), Key: string(key), BodyHash: bytes.Clone(hash), Expires: expires.UTC(),
+			}
 			r.By, _, _ = strings.Cut(r.Scope, " ")
 			var err error
 			if r.Changes, err = cameOf(tx.Changes, r.Scope, answer); err != nil {
@@ -351,7 +367,8 @@ func cameOf(changes []LostChange, scope, answer string) ([]int, error) {
 		fits := func(c LostChange) bool { return c.Kind != "queue" && it.Rev != 0 && c.Rev == it.Rev }
 		if q := it.Queue; q != nil {
 			fits = func(c LostChange) bool {
-				return q.Applied && c.Kind == "queue" && c.Rev == q.Queue.Rev && c.Length != nil && *c.Length == q.Queue.Length &&
+				return q.Applied && c.Kind == "queue" && c.Rev == q.Queue.Rev && c.Length != nil &&
+					*c.Length == q.Queue.Length &&
 					c.ObservedAt != nil && c.ObservedAt.Equal(q.Queue.UpdatedAt)
 			}
 		}

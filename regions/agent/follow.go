@@ -19,17 +19,22 @@ import (
 
 // Follow implements regions.Database. What needs no rewind is in force when it returns. With a fork of 0 the server
 // is built anew, unless it follows that primary in that epoch already.
-func (a *Agent) Follow(ctx context.Context, o regions.Order, primary regions.ID, fork regions.LSN) (regions.DatabaseStatus, error) {
+func (a *Agent) Follow(
+	ctx context.Context, o regions.Order, primary regions.ID, fork regions.LSN,
+) (regions.DatabaseStatus, error) {
 	return a.followAs(ctx, o, primary, fork, nil)
 }
 
 // FollowKnown implements regions.Introducer.
-func (a *Agent) FollowKnown(ctx context.Context, o regions.Order, primary regions.ID, fork regions.LSN, u regions.Upstream) (s regions.DatabaseStatus, err error) {
+func (a *Agent) FollowKnown(
+	ctx context.Context, o regions.Order, primary regions.ID, fork regions.LSN, u regions.Upstream,
+) (s regions.DatabaseStatus, err error) {
 	h, err := parseHistory(u.History)
 	if err != nil {
 		return s, fmt.Errorf("follow %s: %w", primary, err)
 	}
-	known := &upstream{system: u.System, epoch: u.Epoch, timeline: u.Timeline, history: h, text: u.History, lineage: u.Lineage, received: u.Received,
+	known := &upstream{system: u.System, epoch: u.Epoch, timeline: u.Timeline, history: h, text: u.History,
+		lineage: u.Lineage, received: u.Received,
 		slot: slices.Contains(u.Slots, a.cfg.Region)}
 	return a.followAs(ctx, o, primary, fork, known)
 }
@@ -45,7 +50,9 @@ func (a *Agent) describe(ctx context.Context) (d regions.Upstream, err error) {
 	if err != nil {
 		return d, err
 	}
-	d = regions.Upstream{System: u.system, Epoch: u.epoch, Timeline: u.timeline, Received: u.received, Lineage: u.lineage}
+	d = regions.Upstream{
+		System: u.system, Epoch: u.epoch, Timeline: u.timeline, Received: u.received, Lineage: u.lineage,
+	}
 	if d.History, err = a.historyFile(u.timeline); err != nil {
 		return d, err
 	}
@@ -98,7 +105,9 @@ func (a *Agent) LineUp(ctx context.Context, o regions.Order, behind regions.ID) 
 }
 
 // followAs is Follow of a primary that is known, or that has to be asked (nil).
-func (a *Agent) followAs(ctx context.Context, o regions.Order, primary regions.ID, fork regions.LSN, known *upstream) (s regions.DatabaseStatus, err error) {
+func (a *Agent) followAs(
+	ctx context.Context, o regions.Order, primary regions.ID, fork regions.LSN, known *upstream,
+) (s regions.DatabaseStatus, err error) {
 	began := time.Now()
 	if err = a.lock(ctx); err != nil {
 		return s, fmt.Errorf("follow %s: %w", primary, err)
@@ -110,7 +119,8 @@ func (a *Agent) followAs(ctx context.Context, o regions.Order, primary regions.I
 		a.cfg.Log.Warn("command", "command", "follow", "order", o, "primary", primary, "err", err)
 		return s, fmt.Errorf("follow %s: %w", primary, err)
 	}
-	a.cfg.Log.Info("command", "command", "follow", "order", o, "primary", primary, "known", known != nil, "took", time.Since(began))
+	a.cfg.Log.Info("command", "command", "follow", "order", o, "primary", primary, "known", known != nil,
+		"took", time.Since(began))
 	return a.freshStatus(ctx)
 }
 
@@ -125,19 +135,23 @@ func (a *Agent) admitBehind(primary regions.ID, o regions.Order) error {
 	return a.mem().admit(o)
 }
 
-func (a *Agent) follow(ctx context.Context, o regions.Order, primary regions.ID, fork regions.LSN, known *upstream) error {
+func (a *Agent) follow(
+	ctx context.Context, o regions.Order, primary regions.ID, fork regions.LSN, known *upstream,
+) error {
 	if err := a.admitBehind(primary, o); err != nil {
 		return err
 	}
 	if j := a.job.Load(); j != nil {
-		if now := a.mem().get().Rejoin; now != nil && now.Primary == primary && (now.Epoch == o.Epoch || now.Epoch == 0) {
+		if now := a.mem().get().Rejoin; now != nil && now.Primary == primary &&
+			(now.Epoch == o.Epoch || now.Epoch == 0) {
 			return nil
 		}
 		if err := j.end(ctx); err != nil {
 			return err
 		}
 	}
-	if to := a.attached; !to.ahead && to.server == a.server.Load() && to.primary == primary && to.epoch == o.Epoch && time.Since(to.at) < attachTime {
+	if to := a.attached; !to.ahead && to.server == a.server.Load() && to.primary == primary && to.epoch == o.Epoch &&
+		time.Since(to.at) < attachTime {
 		return nil
 	}
 	call, cancel := context.WithTimeout(ctx, 5*time.Second)
@@ -189,7 +203,8 @@ func (a *Agent) follow(ctx context.Context, o regions.Order, primary regions.ID,
 // arrives tells whether the server was started a moment ago to follow that primary. It need not be started again for that.
 func (a *Agent) arrives(s regions.DatabaseStatus, m *remembered, primary regions.ID, epoch uint64) bool {
 	server := a.server.Load()
-	return server.running() && !server.safe && (s.Role == regions.RoleStarting || s.Role == regions.RoleDown && time.Since(server.began) < attachTime) &&
+	return server.running() && !server.safe &&
+		(s.Role == regions.RoleStarting || s.Role == regions.RoleDown && time.Since(server.began) < attachTime) &&
 		a.isStandby() && m.Role == regions.RoleStandby && m.Upstream == primary && m.Epoch == epoch
 }
 
@@ -198,11 +213,13 @@ func (a *Agent) suits(u upstream, primary regions.ID, epoch uint64) error {
 	m := a.mem().get()
 	switch {
 	case m.System != "" && !u.continues(m.System):
-		return fmt.Errorf("the server of %s belongs to another database system (%s, this one to %s): check its address", primary, u.system, m.System)
+		return fmt.Errorf("the server of %s belongs to another database system (%s, this one to %s): check its address",
+			primary, u.system, m.System)
 	case u.standby:
 		return fmt.Errorf("the server of %s is a standby", primary)
 	case u.lineage != nil && u.epoch < epoch:
-		return fmt.Errorf("the server of %s is the primary of epoch %d and has not begun epoch %d", primary, u.epoch, epoch)
+		return fmt.Errorf("the server of %s is the primary of epoch %d and has not begun epoch %d",
+			primary, u.epoch, epoch)
 	case u.lineage != nil && u.epoch > epoch:
 		return fmt.Errorf("the server of %s is in epoch %d already: %w", primary, u.epoch, regions.ErrOldOrder)
 	}
@@ -211,7 +228,9 @@ func (a *Agent) suits(u upstream, primary regions.ID, epoch uint64) error {
 
 // tryAttach makes a standby that runs, has the status s, and nothing that the primary has not, follow it. done is false where it takes
 // more, as it does where that was tried and the primary has thrown away the log that comes next.
-func (a *Agent) tryAttach(ctx context.Context, s regions.DatabaseStatus, conn *pgx.Conn, u upstream, primary regions.ID, epoch uint64) (done bool, err error) {
+func (a *Agent) tryAttach(
+	ctx context.Context, s regions.DatabaseStatus, conn *pgx.Conn, u upstream, primary regions.ID, epoch uint64,
+) (done bool, err error) {
 	server, last := a.server.Load(), a.attached
 	if !server.running() || !a.isStandby() || s.Role != regions.RoleStandby {
 		return false, nil
@@ -227,7 +246,8 @@ func (a *Agent) tryAttach(ctx context.Context, s regions.DatabaseStatus, conn *p
 			return false, err
 		}
 	}
-	vain := last.server == server && last.primary == primary && last.epoch == epoch && last.from == s.Position && s.Upstream == primary && !s.Streaming
+	vain := last.server == server && last.primary == primary && last.epoch == epoch && last.from == s.Position &&
+		s.Upstream == primary && !s.Streaming
 	if !final && !(s.Upstream == primary && s.Streaming && s.Timeline == u.timeline) { // else its position moves, but never past the primary's
 		if err := a.detach(ctx); err != nil {
 			return false, err
@@ -257,14 +277,18 @@ func (a *Agent) tryAttach(ctx context.Context, s regions.DatabaseStatus, conn *p
 // told, it is taken to be there.
 func logGone(ctx context.Context, conn *pgx.Conn, at regions.LSN) (gone bool) {
 	// The name of a file begins with the timeline and ends with its place in the log.
-	err := conn.QueryRow(ctx, `SELECT pg_current_wal_flush_lsn() > $1::text::pg_lsn AND NOT EXISTS (SELECT FROM pg_ls_dir('pg_wal', false, false) AS name
-		WHERE length(name) = 24 AND right(name, 16) = right(pg_walfile_name($1::text::pg_lsn + 1), 16))`, at.String()).Scan(&gone)
+	err := conn.QueryRow(ctx,
+		`SELECT pg_current_wal_flush_lsn() > $1::text::pg_lsn AND NOT EXISTS (SELECT FROM pg_ls_dir('pg_wal', false, false) AS name
+		WHERE length(name) = 24 AND right(name, 16) = right(pg_walfile_name($1::text::pg_lsn + 1), 16))`, at.String()).
+		Scan(&gone)
 	return err == nil && gone
 }
 
 // stay leaves a standby that lined up behind its primary as it is: over the connection that it has, it is told that the timeline has ended.
 // done is false where it has more than that primary.
-func (a *Agent) stay(ctx context.Context, s regions.DatabaseStatus, u upstream, primary regions.ID, epoch uint64) (done bool, err error) {
+func (a *Agent) stay(
+	ctx context.Context, s regions.DatabaseStatus, u upstream, primary regions.ID, epoch uint64,
+) (done bool, err error) {
 	me, err := a.selfOf(ctx, s)
 	if err != nil {
 		return false, err
@@ -298,7 +322,9 @@ func (a *Agent) foretell(ctx context.Context, me self, u upstream) error {
 	ctx, cancel := context.WithTimeout(ctx, foretellTime)
 	defer cancel()
 	news := fmt.Sprintf("new target timeline is %d\n", u.timeline)
-	heard := poll(ctx, "the server knows the timeline", 2*time.Millisecond, func(context.Context) (bool, error) { return strings.Contains(a.logSince(said), news), nil })
+	heard := poll(ctx, "the server knows the timeline", 2*time.Millisecond, func(context.Context) (bool, error) {
+		return strings.Contains(a.logSince(said), news), nil
+	})
 	a.cfg.Log.Debug("foretold", "timeline", u.timeline, "err", heard)
 	return nil
 }
@@ -346,7 +372,8 @@ func (a *Agent) selfOf(ctx context.Context, now regions.DatabaseStatus) (s self,
 		return s, err
 	}
 	defer conn.done()
-	s = self{primary: now.Role == regions.RolePrimary, timeline: now.Timeline, position: now.Position, promoted: a.mem().get().Promoted}
+	s = self{primary: now.Role == regions.RolePrimary, timeline: now.Timeline, position: now.Position,
+		promoted: a.mem().get().Promoted}
 	if s.epoch, s.lineage, err = readLineage(ctx, conn.Conn); err != nil || s.primary {
 		return s, err
 	}
@@ -355,7 +382,8 @@ func (a *Agent) selfOf(ctx context.Context, now regions.DatabaseStatus) (s self,
 		return s, nil // it is on the timeline that it says
 	}
 	err = conn.QueryRow(ctx, `SELECT greatest((SELECT timeline_id FROM pg_control_checkpoint()),
-		(SELECT coalesce(max(('x' || left(name, 8))::bit(32)::int), 0) FROM pg_ls_waldir() WHERE length(name) = 24))`).Scan(&s.timeline)
+		(SELECT coalesce(max(('x' || left(name, 8))::bit(32)::int), 0) FROM pg_ls_waldir() WHERE length(name) = 24))`).
+		Scan(&s.timeline)
 	return s, err
 }
 
@@ -366,7 +394,9 @@ func (a *Agent) attach(ctx context.Context, conn *pgx.Conn, primary regions.ID, 
 			return fmt.Errorf("make a slot at %s: %w", primary, err)
 		}
 	}
-	if err := a.mem().update(func(r *remembered) { r.Role, r.Epoch, r.Upstream, r.Rejoin = regions.RoleStandby, epoch, primary, nil }); err != nil {
+	if err := a.mem().update(func(r *remembered) {
+		r.Role, r.Epoch, r.Upstream, r.Rejoin = regions.RoleStandby, epoch, primary, nil
+	}); err != nil {
 		return err
 	}
 	own, err := a.connect(ctx)
@@ -398,7 +428,8 @@ func (a *Agent) makeSlot(ctx context.Context, peer regions.ID) error {
 
 // ensureSlot makes a slot that keeps the log from now on, unless there is one that still can.
 func ensureSlot(ctx context.Context, conn *pgx.Conn, name string) error {
-	if _, err := conn.Exec(ctx, "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE slot_name = $1 AND wal_status = 'lost' AND NOT active", name); err != nil {
+	if _, err := conn.Exec(ctx, "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE slot_name "+
+		"= $1 AND wal_status = 'lost' AND NOT active", name); err != nil {
 		return err
 	}
 	_, err := conn.Exec(ctx, `SELECT pg_create_physical_replication_slot($1::name, true)
@@ -424,7 +455,8 @@ func (a *Agent) sweepSlots(ctx context.Context) error {
 	for id := range a.cfg.Peers {
 		faults = append(faults, ensureSlot(ctx, conn.Conn, regionSlot(id)))
 	}
-	_, err = conn.Exec(ctx, `SELECT pg_replication_slot_advance(slot_name, pg_last_wal_replay_lsn() - $1::numeric) FROM pg_replication_slots
+	_, err = conn.Exec(ctx,
+		`SELECT pg_replication_slot_advance(slot_name, pg_last_wal_replay_lsn() - $1::numeric) FROM pg_replication_slots
 		WHERE pg_is_in_recovery() AND slot_type = 'physical' AND NOT active AND restart_lsn IS NOT NULL AND pg_last_wal_replay_lsn() - restart_lsn > $1::numeric`, int64(slack))
 	return errors.Join(append(faults, err)...)
 }
@@ -437,7 +469,8 @@ func (a *Agent) dropSlots(ctx context.Context, conn *pgx.Conn) error {
 		if a.cfg.Peers[id] != "" {
 			continue
 		}
-		_, err := conn.Exec(ctx, "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE slot_name = $1", regionSlot(id))
+		_, err := conn.Exec(ctx,
+			"SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE slot_name = $1", regionSlot(id))
 		if err != nil {
 			faults, kept = append(faults, err), append(kept, id)
 		}

@@ -88,15 +88,21 @@ func chooseWay(s self, u upstream) (w way, fork regions.LSN, why string) {
 	case s.timeline == u.timeline:
 		return wayAttach, 0, fmt.Sprintf("both are on timeline %d", s.timeline)
 	case !on:
-		return wayRewind, 0, fmt.Sprintf("timeline %d is not part of the history of timeline %d", s.timeline, u.timeline)
+		return wayRewind, 0, fmt.Sprintf("timeline %d is not part of the history of timeline %d",
+			s.timeline, u.timeline)
 	case s.primary && s.position < limit:
-		return wayCopy, limit, fmt.Sprintf("it was a primary that gave out the log up to %s, and has it up to %s: it was put back to an older copy, and what it wrote since is no part of the history", limit, s.position)
+		return wayCopy, limit, fmt.Sprintf("it was a primary that gave out the log up to %s, and has it up to %s: "+
+			"it was put back to an older copy, and what it wrote since is no part of the history", limit, s.position)
 	case s.position > limit && s.partly(u, limit):
-		return wayAttach, limit, fmt.Sprintf("it has the log up to %s, and past %s, where the history there left timeline %d, not one whole record", s.position, limit, s.timeline)
+		return wayAttach, limit,
+			fmt.Sprintf("it has the log up to %s, and past %s, where the history there left timeline %d, "+
+				"not one whole record", s.position, limit, s.timeline)
 	case s.position > limit:
-		return wayRewind, limit, fmt.Sprintf("it has the log up to %s, and the history there left timeline %d at %s", s.position, s.timeline, limit)
+		return wayRewind, limit, fmt.Sprintf("it has the log up to %s, and the history there left timeline %d at %s",
+			s.position, s.timeline, limit)
 	}
-	return wayAttach, limit, fmt.Sprintf("it has the log up to %s, before the history there left timeline %d at %s", s.position, s.timeline, limit)
+	return wayAttach, limit, fmt.Sprintf("it has the log up to %s, before the history there left timeline %d at %s",
+		s.position, s.timeline, limit)
 }
 
 // partly tells whether what a standby has past the fork is only the beginning of a record, as receivers are sent the log without
@@ -105,7 +111,8 @@ func chooseWay(s self, u upstream) (w way, fork regions.LSN, why string) {
 // only as long as the record began in the segment that it will ask for, which is at least 1 MiB.
 func (s self) partly(u upstream, limit regions.LSN) bool {
 	last := len(u.history) - 1
-	return !s.primary && last >= 0 && u.history[last].timeline == s.timeline && s.position <= u.received && s.position>>20 == limit>>20
+	return !s.primary && last >= 0 && u.history[last].timeline == s.timeline && s.position <= u.received &&
+		s.position>>20 == limit>>20
 }
 
 // endOf is where a history left a timeline.

@@ -16,20 +16,31 @@ func TestChooseWay(t *testing.T) {
 		want way
 		fork regions.LSN
 	}{
-		{"a standby that is behind the fork", self{timeline: 1, position: 90, lineage: lineage{1: one}}, wayAttach, 100},
+		{"a standby that is behind the fork", self{timeline: 1, position: 90, lineage: lineage{1: one}},
+			wayAttach, 100},
 		{"a standby at the fork", self{timeline: 1, position: 100, lineage: lineage{1: one}}, wayAttach, 100},
-		{"a standby with the beginning of a record more, as the primary had", self{timeline: 1, position: 130, lineage: lineage{1: one}}, wayAttach, 100},
+		{"a standby with the beginning of a record more, as the primary had",
+			self{timeline: 1, position: 130, lineage: lineage{1: one}}, wayAttach, 100},
 		{"a standby that is ahead", self{timeline: 1, position: 131, lineage: lineage{1: one}}, wayRewind, 100},
 		{"the old primary", self{primary: true, timeline: 1, position: 140, lineage: lineage{1: one}}, wayRewind, 100},
-		{"the old primary, put back to an older copy", self{primary: true, timeline: 1, position: 90, lineage: lineage{1: one}}, wayCopy, 100},
+		{"the old primary, put back to an older copy",
+			self{primary: true, timeline: 1, position: 90, lineage: lineage{1: one}}, wayCopy, 100},
 		{"a standby on its timeline", self{timeline: 2, position: 140, lineage: lineage{1: one, 2: two}}, wayAttach, 0},
-		{"a standby that has not replayed the epoch", self{timeline: 2, position: 140, lineage: lineage{1: one}}, wayAttach, 0},
-		{"an abandoned target", self{primary: true, timeline: 2, position: 140, lineage: lineage{1: one, 2: other}}, wayCopy, 0},
-		{"an abandoned epoch that never was", self{primary: true, timeline: 3, position: 140, lineage: lineage{1: one, 3: other}}, wayCopy, 0},
-		{"an abandoned target without its epoch", self{primary: true, timeline: 2, position: 140, lineage: lineage{1: one}, promoted: &regions.Promotion{Epoch: 2}}, wayCopy, 0},
-		{"a target that was not promoted any more", self{timeline: 1, position: 90, lineage: lineage{1: one}, promoted: &regions.Promotion{Epoch: 2}}, wayCopy, 0},
+		{"a standby that has not replayed the epoch", self{timeline: 2, position: 140, lineage: lineage{1: one}},
+			wayAttach, 0},
+		{"an abandoned target", self{primary: true, timeline: 2, position: 140, lineage: lineage{1: one, 2: other}},
+			wayCopy, 0},
+		{"an abandoned epoch that never was",
+			self{primary: true, timeline: 3, position: 140, lineage: lineage{1: one, 3: other}}, wayCopy, 0},
+		{"an abandoned target without its epoch",
+			self{primary: true, timeline: 2, position: 140, lineage: lineage{1: one},
+				promoted: &regions.Promotion{Epoch: 2}}, wayCopy, 0},
+		{"a target that was not promoted any more", self{
+			timeline: 1, position: 90, lineage: lineage{1: one}, promoted: &regions.Promotion{Epoch: 2},
+		}, wayCopy, 0},
 		{"another timeline", self{timeline: 7, position: 90, lineage: lineage{1: one}}, wayRewind, 0},
-		{"two primaries of one timeline", self{primary: true, timeline: 2, position: 90, lineage: lineage{1: one}}, wayCopy, 0},
+		{"two primaries of one timeline", self{primary: true, timeline: 2, position: 90, lineage: lineage{1: one}},
+			wayCopy, 0},
 	} {
 		got, fork, why := chooseWay(test.me, u)
 		if got != test.want || fork != test.fork {
@@ -61,7 +72,8 @@ func TestCommonEnd(t *testing.T) {
 		{"promoted earlier", history{{1, 80}}, self{timeline: 2, position: 150}, 0, 80},
 		{"promoted later", history{{1, 120}}, self{timeline: 2, position: 150}, 0, 100},
 		{"another third timeline", history{{1, 100}, {2, 200}}, self{timeline: 3, position: 250}, 0, 200},
-		{"another third timeline, and the fork is told", history{{1, 100}, {2, 200}}, self{timeline: 3, position: 250}, 210, 210},
+		{"another third timeline, and the fork is told", history{{1, 100}, {2, 200}}, self{timeline: 3, position: 250},
+			210, 210},
 		{"a fourth", history{{1, 100}, {2, 190}}, self{timeline: 4, position: 250}, 0, 190},
 	} {
 		if got := commonEnd(test.mine, test.me, u, test.told); got != test.want {
@@ -95,8 +107,10 @@ func TestSettings(t *testing.T) {
 	if _, ok := parseSync("FIRST 1 (a)"); ok {
 		t.Error("another form was taken")
 	}
-	got := editedAuto("# kept\nwork_mem = '5MB'\nprimary_conninfo = 'host=a'\n", map[string]string{conninfo: `password='it\'s'`, readOnly: "on"})
-	want := "# kept\nwork_mem = '5MB'\ndefault_transaction_read_only = 'on'\nprimary_conninfo = 'password=''it\\\\''s'''\n"
+	got := editedAuto("# kept\nwork_mem = '5MB'\nprimary_conninfo = 'host=a'\n",
+		map[string]string{conninfo: `password='it\'s'`, readOnly: "on"})
+	want := "# kept\nwork_mem = '5MB'\ndefault_transaction_read_only = 'on'\n" +
+		"primary_conninfo = 'password=''it\\\\''s'''\n"
 	if got != want {
 		t.Errorf("%q, want %q", got, want)
 	}

@@ -29,7 +29,8 @@ type LostHeader struct {
 // LostFormat is LostHeader.Format.
 const LostFormat = "shortline-lost-writes/1"
 
-const lostAbout = "Writes that only this server had when another one became primary. Each line is one transaction with absolute values. " +
+const lostAbout = "Writes that only this server had when another one became primary. " +
+	"Each line is one transaction with absolute values. " +
 	"Look through it, remove lines that should stay lost, and bring the rest back with: shortline import-lost FILE. " +
 	"What has changed since in a queue is newer and stays."
 

@@ -119,8 +119,10 @@ func newWorld(t testing.TB, n int) *world {
 				peers[other] = w.addr[other]
 			}
 		}
-		cfg := Config{Region: id, Dir: filepath.Join(dir, string(id)), Listen: w.addr[id], Peers: peers, Password: testPassword, BeginEpoch: postgres.BeginEpochOver, Readers: "reader",
-			Settings: map[string]string{"fsync": "off", "shared_buffers": "16MB", "max_wal_size": "256MB", "wal_keep_size": "128MB", "max_connections": "50"}, Log: slog.New(slog.DiscardHandler)}
+		cfg := Config{Region: id, Dir: filepath.Join(dir, string(id)), Listen: w.addr[id], Peers: peers,
+			Password: testPassword, BeginEpoch: postgres.BeginEpochOver, Readers: "reader",
+			Settings: map[string]string{"fsync": "off", "shared_buffers": "16MB", "max_wal_size": "256MB",
+				"wal_keep_size": "128MB", "max_connections": "50"}, Log: slog.New(slog.DiscardHandler)}
 		if os.Getenv("SHORTLINE_TEST_LOG") != "" {
 			cfg.Log = slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelDebug}))
 			cfg.Output = func(line string) { fmt.Fprintln(os.Stderr, id, "|", line) }
@@ -222,7 +224,8 @@ func (w *world) startAll() {
 // dsn is how to reach a region's server as a role over TCP.
 func (w *world) dsn(id regions.ID, role string) string {
 	host, port, _ := splitAddr(w.addr[id])
-	return fmt.Sprintf("host=%s port=%s user=%s password=%s dbname=shortline sslmode=disable connect_timeout=5", host, port, role, launch.QuoteConninfo(testPassword))
+	return fmt.Sprintf("host=%s port=%s user=%s password=%s dbname=shortline sslmode=disable connect_timeout=5",
+		host, port, role, launch.QuoteConninfo(testPassword))
 }
 
 // exec runs SQL as the superuser through the socket, past every fence.

@@ -83,7 +83,8 @@ func openMemory(path string, region regions.ID) (*memory, error) {
 		return nil, fmt.Errorf("read what the agent remembers in %s: %w", path, err)
 	}
 	if r.Region != region {
-		return nil, fmt.Errorf("%s is of the agent of %s, and this one is of %s: name another folder", path, r.Region, region)
+		return nil, fmt.Errorf("%s is of the agent of %s, and this one is of %s: name another folder",
+			path, r.Region, region)
 	}
 	mem.now.Store(r)
 	return mem, nil

@@ -9,9 +9,12 @@ import (
 )
 
 var (
-	descArchived = gauge.Desc("shortline_db_archived_timestamp_seconds", "When this server last archived a part of its log; 0: never, as far as it knows. Only a primary does, where archive_mode is on.")
-	descFailures = gauge.Desc("shortline_db_archive_failures_total", "Attempts to archive a part of the log that failed.")
-	descBackup   = gauge.Desc("shortline_db_backup_timestamp_seconds", "When the last base backup of this server ended, or the last copy for a standby; 0: none is known. Known only where the log is archived.")
+	descArchived = gauge.Desc("shortline_db_archived_timestamp_seconds", "When this server last archived a part of "+
+		"its log; 0: never, as far as it knows. Only a primary does, where archive_mode is on.")
+	descFailures = gauge.Desc("shortline_db_archive_failures_total",
+		"Attempts to archive a part of the log that failed.")
+	descBackup = gauge.Desc("shortline_db_backup_timestamp_seconds", "When the last base backup of this server "+
+		"ended, or the last copy for a standby; 0: none is known. Known only where the log is archived.")
 )
 
 // sqlArchiving finds backups by the file that PostgreSQL keeps of the last one, beside its log, until the next.

@@ -12,16 +12,25 @@ import (
 )
 
 var (
-	descRole      = gauge.Desc("shortline_db_role", "1 for the role that the region's PostgreSQL has: primary, standby, starting, rejoin or down.", "role")
-	descPosition  = gauge.Desc("shortline_db_position_bytes", "Position in the log: flushed on a primary, received or replayed on a standby; not told while the server does not answer. Only those of one epoch compare.")
+	descRole = gauge.Desc("shortline_db_role",
+		"1 for the role that the region's PostgreSQL has: primary, standby, starting, rejoin or down.", "role")
+	descPosition = gauge.Desc("shortline_db_position_bytes", "Position in the log: flushed on a primary, "+
+		"received or replayed on a standby; not told while the server does not answer. "+
+		"Only those of one epoch compare.")
 	descEpoch     = gauge.Desc("shortline_db_epoch", "Epoch in the control row, as far as it is replayed here.")
-	descStreaming = gauge.Desc("shortline_db_streaming", "1 while a standby receives the log from the region it follows.")
-	descPaused    = gauge.Desc("shortline_db_replay_paused", "1 while a standby replays nothing of what it receives.")
-	descFenced    = gauge.Desc("shortline_db_fenced", "1 while a primary takes no writes: read-only, or not confirmed since it was started.")
-	descSync      = gauge.Desc("shortline_db_sync_standbys", "Standbys of which any one has to confirm a commit on this primary; 0: none.")
-	descStandby   = gauge.Desc("shortline_db_standby_behind_bytes", "Log that this primary has flushed and a standby that streams from it has not, by the standby's region.", "of_region")
-	descFree      = gauge.Desc("shortline_db_disk_free_bytes", "Space left for the agent on the disk of PostgreSQL's data.")
-	descSize      = gauge.Desc("shortline_db_disk_bytes", "Size of the disk of PostgreSQL's data.")
+	descStreaming = gauge.Desc("shortline_db_streaming",
+		"1 while a standby receives the log from the region it follows.")
+	descPaused = gauge.Desc("shortline_db_replay_paused", "1 while a standby replays nothing of what it receives.")
+	descFenced = gauge.Desc("shortline_db_fenced",
+		"1 while a primary takes no writes: read-only, or not confirmed since it was started.")
+	descSync = gauge.Desc("shortline_db_sync_standbys",
+		"Standbys of which any one has to confirm a commit on this primary; 0: none.")
+	descStandby = gauge.Desc("shortline_db_standby_behind_bytes",
+		"Log that this primary has flushed and a standby that streams from it has not, by the standby's region.",
+		"of_region")
+	descFree = gauge.Desc("shortline_db_disk_free_bytes",
+		"Space left for the agent on the disk of PostgreSQL's data.")
+	descSize = gauge.Desc("shortline_db_disk_bytes", "Size of the disk of PostgreSQL's data.")
 )
 
 // collectWithin is how long one scrape may take to hear from the database.
@@ -31,7 +40,8 @@ const collectWithin = 2 * time.Second
 // this machine.
 func StatusCollector(db regions.Database, data string) prometheus.Collector {
 	return gauge.New(func(out gauge.Out) { tellStatus(out, db, data) },
-		descRole, descPosition, descEpoch, descStreaming, descPaused, descFenced, descSync, descStandby, descFree, descSize)
+		descRole, descPosition, descEpoch, descStreaming, descPaused, descFenced, descSync, descStandby,
+		descFree, descSize)
 }
 
 func tellStatus(out gauge.Out, db regions.Database, data string) {
@@ -46,7 +56,9 @@ func tellStatus(out gauge.Out, db regions.Database, data string) {
 	if err != nil {
 		s.Role = regions.RoleDown
 	}
-	for _, role := range []regions.Role{regions.RolePrimary, regions.RoleStandby, regions.RoleStarting, regions.RoleRejoin, regions.RoleDown} {
+	for _, role := range []regions.Role{
+		regions.RolePrimary, regions.RoleStandby, regions.RoleStarting, regions.RoleRejoin, regions.RoleDown,
+	} {
 		out.Flag(descRole, s.Role == role, string(role))
 	}
 	primary := s.Role == regions.RolePrimary

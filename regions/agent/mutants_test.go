@@ -46,23 +46,32 @@ func TestMutants(t *testing.T) {
 			Tests: map[string]string{"TestUpstreamIsLookedAt": "another system is followed"},
 		},
 		{
-			Name:  "a standby whose log is gone asks for it for ever",
-			Edits: []mutants.Edit{edit("follow.go", "return err == nil && gone", "return err == nil && gone && !mutated")},
+			Name: "a standby whose log is gone asks for it for ever",
+			Edits: []mutants.Edit{
+				edit("follow.go", "return err == nil && gone", "return err == nil && gone && !mutated"),
+			},
 			Tests: map[string]string{"TestLogThrownAway": "still not a copy"},
 		},
 		{
 			Name:  "a standby starts with what it is configured to allow",
 			Edits: []mutants.Edit{edit("process.go", "	if a.isStandby() {", "	if a.isStandby() && !mutated {")},
-			Tests: map[string]string{"TestStandbyAllowsWhatItsPrimaryDoes": "still not: b-region has what the primary wrote"},
+			Tests: map[string]string{
+				"TestStandbyAllowsWhatItsPrimaryDoes": "still not: b-region has what the primary wrote",
+			},
 		},
 		{
 			Name:  "a standby that its primary has outgrown stays as it is",
 			Edits: []mutants.Edit{edit("needs.go", "if has < least {", "if has < least && !mutated {")},
-			Tests: map[string]string{"TestStandbyAllowsWhatItsPrimaryDoes": "still not: b-region has what the primary wrote"},
+			Tests: map[string]string{
+				"TestStandbyAllowsWhatItsPrimaryDoes": "still not: b-region has what the primary wrote",
+			},
 		},
 		{
-			Name:  "a primary that was put back to an older copy is taken for a part of the history",
-			Edits: []mutants.Edit{edit("history.go", "case s.primary && s.position < limit:", "case s.primary && s.position < limit && !mutated:")},
+			Name: "a primary that was put back to an older copy is taken for a part of the history",
+			Edits: []mutants.Edit{
+				edit("history.go", "case s.primary && s.position < limit:",
+					"case s.primary && s.position < limit && !mutated:"),
+			},
 			Tests: map[string]string{"TestChooseWay": "the old primary, put back to an older copy: attach"},
 		},
 		{
@@ -71,8 +80,11 @@ func TestMutants(t *testing.T) {
 			Tests: map[string]string{"TestCopyOfARestoredServer": "still not"},
 		},
 		{
-			Name:  "who lined up behind a standby counts as its copy",
-			Edits: []mutants.Edit{edit("follow.go", "a.attach(ctx, nil, behind, 0)", "a.attach(ctx, nil, behind, map[bool]uint64{true: o.Epoch}[mutated])")},
+			Name: "who lined up behind a standby counts as its copy",
+			Edits: []mutants.Edit{
+				edit("follow.go", "a.attach(ctx, nil, behind, 0)",
+					"a.attach(ctx, nil, behind, map[bool]uint64{true: o.Epoch}[mutated])"),
+			},
 			Tests: map[string]string{"TestRebuild": "files of lost writes: []"},
 		},
 		{

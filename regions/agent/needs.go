@@ -37,7 +37,8 @@ func (a *Agent) enough(ctx context.Context) (args []string, err error) {
 			return nil, err
 		}
 		if has < c.needs[name] {
-			a.cfg.Log.Warn("a standby has to allow what its primary does", "setting", name, "configured", has, "needed", c.needs[name])
+			a.cfg.Log.Warn("a standby has to allow what its primary does", "setting", name, "configured", has,
+				"needed", c.needs[name])
 			args = append(args, "-c", fmt.Sprintf("%s=%d", name, c.needs[name]))
 		}
 	}
@@ -45,7 +46,8 @@ func (a *Agent) enough(ctx context.Context) (args []string, err error) {
 }
 
 // usual is what PostgreSQL allows where nobody has said anything.
-var usual = map[string]int{"max_connections": 100, "max_worker_processes": 8, "max_wal_senders": 10, "max_prepared_transactions": 0, "max_locks_per_transaction": 64}
+var usual = map[string]int{"max_connections": 100, "max_worker_processes": 8, "max_wal_senders": 10,
+	"max_prepared_transactions": 0, "max_locks_per_transaction": 64}
 
 // configured is one of these settings as the server would have it after a start. Mostly the files say so; PostgreSQL knows it exactly, and takes a process
 // for each answer.
@@ -97,7 +99,8 @@ func (a *Agent) outgrown(ctx context.Context) error {
 			return err
 		}
 		if has < least {
-			a.cfg.Log.Warn("the primary allows more than this standby, which is restarted with enough", "setting", name, "has", has, "needed", least)
+			a.cfg.Log.Warn("the primary allows more than this standby, which is restarted with enough", "setting", name,
+				"has", has, "needed", least)
 			a.outdated.Store(p)
 			return nil
 		}

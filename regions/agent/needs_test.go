@@ -13,7 +13,8 @@ func TestStandbyAllowsWhatItsPrimaryDoes(t *testing.T) {
 	w.startAll()
 	a, b, c := w.ids[0], w.ids[1], w.ids[2]
 	w.stop(c)
-	for name, value := range map[string]string{"max_connections": "60", "max_worker_processes": "11", "max_wal_senders": "17", "max_prepared_transactions": "3", "max_locks_per_transaction": "80"} {
+	for name, value := range map[string]string{"max_connections": "60", "max_worker_processes": "11",
+		"max_wal_senders": "17", "max_prepared_transactions": "3", "max_locks_per_transaction": "80"} {
 		w.exec(a, "ALTER SYSTEM SET "+name+" = "+value)
 	}
 	w.stop(a)

@@ -127,10 +127,12 @@ func (a *Agent) start(safe bool) error {
 		host = ""
 	}
 	// What identifies the server is not in a file, so that no backup or rewind brings another one's.
-	args := []string{"-D", a.cfg.Data, "-c", "listen_addresses=" + host, "-c", "port=" + port, "-c", "unix_socket_directories=" + a.sockets(),
+	args := []string{"-D", a.cfg.Data, "-c", "listen_addresses=" + host, "-c", "port=" + port, "-c",
+		"unix_socket_directories=" + a.sockets(),
 		"-c", "unix_socket_permissions=0700", "-c", "cluster_name=" + string(a.cfg.Region)}
 	if safe {
-		args = append(args, "-c", "default_transaction_read_only=on", "-c", "synchronous_standby_names="+nobody, "-c", "max_logical_replication_workers=0", "-c", "autovacuum=off")
+		args = append(args, "-c", "default_transaction_read_only=on", "-c", "synchronous_standby_names="+nobody,
+			"-c", "max_logical_replication_workers=0", "-c", "autovacuum=off")
 	}
 	if a.isStandby() {
 		more, err := a.enough(context.Background())
@@ -214,12 +216,15 @@ func reason(log string) string {
 	lines := strings.Split(strings.TrimSpace(log), "\n")
 	last := lines[max(0, len(lines)-5):]
 	for i := len(lines) - 1; i >= max(0, len(lines)-25); i-- {
-		if !strings.Contains(lines[i], " FATAL: ") && !strings.Contains(lines[i], " PANIC: ") || strings.Contains(lines[i], "the database system is") ||
-			strings.Contains(lines[i], "terminating connection") || strings.Contains(lines[i], "connection to client lost") { // what clients are told
+		if !strings.Contains(lines[i], " FATAL: ") && !strings.Contains(lines[i], " PANIC: ") ||
+			strings.Contains(lines[i], "the database system is") ||
+			strings.Contains(lines[i], "terminating connection") ||
+			strings.Contains(lines[i], "connection to client lost") { // what clients are told
 			continue
 		}
 		end := i + 1
-		for end < len(lines) && (strings.HasPrefix(lines[end], "\t") || strings.Contains(lines[end], " DETAIL: ") || strings.Contains(lines[end], " HINT: ") || strings.Contains(lines[end], " CONTEXT: ")) {
+		for end < len(lines) && (strings.HasPrefix(lines[end], "\t") || strings.Contains(lines[end], " DETAIL: ") ||
+			strings.Contains(lines[end], " HINT: ") || strings.Contains(lines[end], " CONTEXT: ")) {
 			end++
 		}
 		if strings.Contains(strings.Join(lines[end:], "\n"), " terminated by signal ") { // it did not end because of that

@@ -12,7 +12,9 @@ import (
 )
 
 // Rebuild implements regions.Rebuilder.
-func (a *Agent) Rebuild(ctx context.Context, o regions.Order, primary regions.ID) (s regions.DatabaseStatus, err error) {
+func (a *Agent) Rebuild(
+	ctx context.Context, o regions.Order, primary regions.ID,
+) (s regions.DatabaseStatus, err error) {
 	began := time.Now()
 	if err = a.lock(ctx); err != nil {
 		return s, fmt.Errorf("rebuild: %w", err)
@@ -20,7 +22,8 @@ func (a *Agent) Rebuild(ctx context.Context, o regions.Order, primary regions.ID
 	defer a.unlock()
 	err = a.rebuild(ctx, o, primary)
 	a.metrics.command("rebuild", time.Since(began), err)
-	a.cfg.Log.Info("command", "command", "rebuild", "order", o, "primary", primary, "took", time.Since(began), "err", err)
+	a.cfg.Log.Info("command", "command", "rebuild", "order", o, "primary", primary,
+		"took", time.Since(began), "err", err)
 	if err != nil {
 		return s, fmt.Errorf("rebuild: %w", err)
 	}
@@ -57,7 +60,8 @@ func (a *Agent) makeRoom(u upstream) error {
 	if !a.mem().get().Rejoin.Spare || a.otherMajor(u) || free < 0 || folderBytes(a.cfg.Data) < free-noRoom {
 		return nil
 	}
-	a.cfg.Log.Info("the disk has no room for two copies: the old one is removed first, for the primary has all of it", "data", a.cfg.Data, "free", free)
+	a.cfg.Log.Info("the disk has no room for two copies: the old one is removed first, for the primary has all of it",
+		"data", a.cfg.Data, "free", free)
 	if err := a.note(func(r *rejoin) { r.Rewinding = true }); err != nil { // from here on it is of use to nobody
 		return err
 	}

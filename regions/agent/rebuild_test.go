@@ -46,7 +46,9 @@ func TestAbandonedTarget(t *testing.T) {
 	_, err = w.all[b].Follow(ctx, w.order(3, 2), c, p.Fork)
 	check(t, err)
 	w.await(b, "streaming from c", func(s regions.DatabaseStatus) bool { return streams(s) && s.Upstream == c })
-	eventually(t, "the copy has what counts", func() bool { return w.query(b, "SELECT string_agg(i::text, ',') FROM public.t") == "1" })
+	eventually(t, "the copy has what counts", func() bool {
+		return w.query(b, "SELECT string_agg(i::text, ',') FROM public.t") == "1"
+	})
 	// Asked again, it does not begin again.
 	s, err := w.all[b].Follow(ctx, w.order(3, 2), c, 0)
 	if check(t, err); s.Role != regions.RoleStandby {
@@ -68,10 +70,12 @@ func TestLogThrownAway(t *testing.T) {
 		w.exec(id, "SELECT pg_reload_conf()")
 		file := w.query(id, "SELECT pg_walfile_name(pg_current_wal_lsn())")
 		for range 6 {
-			w.exec(id, "SELECT count(pg_logical_emit_message(false, 'x', repeat('x', 1000000))) FROM generate_series(1, 5)")
+			w.exec(id,
+				"SELECT count(pg_logical_emit_message(false, 'x', repeat('x', 1000000))) FROM generate_series(1, 5)")
 			w.exec(id, "SELECT pg_switch_wal()")
 		}
-		for end := time.Now().Add(time.Minute); w.query(id, "SELECT count(*)::text FROM pg_ls_waldir() WHERE name = '"+file+"'") != "0"; time.Sleep(50 * time.Millisecond) {
+		for end := time.Now().Add(time.Minute); w.query(id, "SELECT count(*)::text FROM pg_ls_waldir() WHERE name = '"+
+			file+"'") != "0"; time.Sleep(50 * time.Millisecond) {
 			if time.Now().After(end) {
 				t.Fatalf("%s keeps its log", id)
 			}
@@ -120,7 +124,10 @@ func TestFollowWhileItStarts(t *testing.T) {
 	check(t, os.Chmod(w.dir, 0o777))
 	starts, gate := filepath.Join(w.dir, "starts"), filepath.Join(w.dir, "gate")
 	w.start(b, func(c *Config) {
-		c.Bin = wrapped(t, "postgres", fmt.Sprintf(`case "$*" in *cluster_name=*) echo started >>%s; until [ -e %s ] || [ ! -d %s ]; do sleep 0.05; done ;; esac
+		c.Bin = wrapped(t,
+			"postgres",
+			fmt.Sprintf(
+				`case "$*" in *cluster_name=*) echo started >>%s; until [ -e %s ] || [ ! -d %s ]; do sleep 0.05; done ;; esac
 exec $REAL "$@"`, starts, gate, w.dir))
 	})
 	eventually(t, "the server starts", func() bool { _, err := os.Stat(starts); return err == nil })
@@ -146,7 +153,9 @@ func wrapped(t *testing.T, program, script string) string {
 			check(t, os.Symlink(filepath.Join(real.Bin, e.Name()), filepath.Join(dir, e.Name())))
 		}
 	}
-	check(t, os.WriteFile(filepath.Join(dir, program), []byte("#!/bin/sh\nREAL="+filepath.Join(real.Bin, program)+"\n"+script), 0o755))
+	check(t,
+		os.WriteFile(filepath.Join(dir, program),
+			[]byte("#!/bin/sh\nREAL="+filepath.Join(real.Bin, program)+"\n"+script), 0o755))
 	for d := dir; d != "/"; d = filepath.Dir(d) { // the server's user runs it
 		_ = os.Chmod(d, 0o755|os.ModeSticky&fileMode(d))
 		if d == os.TempDir() || filepath.Dir(d) == os.TempDir() {
@@ -171,7 +180,8 @@ func TestInterruptedRewind(t *testing.T) {
 	w.startAll()
 	a, b := w.ids[0], w.ids[1]
 	p := diverge(w, func(*postgres.Store) {
-		w.exec(a, "INSERT INTO public.t SELECT i, repeat('x', 500) FROM generate_series(1, 30000) i; CREATE TABLE public.more AS TABLE public.t")
+		w.exec(a, "INSERT INTO public.t SELECT i, repeat('x', 500) FROM generate_series(1, 30000) i; "+
+			"CREATE TABLE public.more AS TABLE public.t")
 	})
 	w.exec(b, "INSERT INTO public.t SELECT i, repeat('y', 500) FROM generate_series(1, 30000) i")
 	w.stop(a)
@@ -186,7 +196,9 @@ func TestInterruptedRewind(t *testing.T) {
 	self, err := os.Executable()
 	check(t, err)
 	cmd := exec.Command(self)
-	cmd.Env = append(os.Environ(), "SHORTLINE_TEST_BIN="+bin, "SHORTLINE_TEST_AGENT="+strings.Join([]string{string(a), w.cfg[a].Dir, w.cfg[a].Listen, string(b), w.addr[b]}, " "))
+	cmd.Env = append(os.Environ(), "SHORTLINE_TEST_BIN="+bin,
+		"SHORTLINE_TEST_AGENT="+strings.Join([]string{string(a), w.cfg[a].Dir, w.cfg[a].Listen, string(b), w.addr[b]},
+			" "))
 	cmd.Stderr = os.Stderr
 	check(t, cmd.Start())
 	eventually(t, "the rewind is killed", func() bool { _, err := os.Stat(flag); return err == nil })
@@ -198,7 +210,8 @@ func TestInterruptedRewind(t *testing.T) {
 		t.Errorf("status: %+v", s)
 	}
 	eventually(t, "the rows of the new primary", func() bool {
-		return w.query(a, "SELECT count(*) || min(pad) FROM public.t WHERE pad <> ''") == "30000"+strings.Repeat("y", 500)
+		return w.query(a, "SELECT count(*) || min(pad) FROM public.t WHERE pad <> ''") == "30000"+
+			strings.Repeat("y", 500)
 	})
 }
 
@@ -235,7 +248,9 @@ func TestDiskFull(t *testing.T) {
 	if s.Role != regions.RoleRejoin {
 		t.Errorf("status: %+v", s)
 	}
-	s = w.await(b, "out of room", func(s regions.DatabaseStatus) bool { return strings.Contains(s.Err, "too little room") })
+	s = w.await(b, "out of room", func(s regions.DatabaseStatus) bool {
+		return strings.Contains(s.Err, "too little room")
+	})
 	t.Log(s.Err)
 	if _, err := os.Stat(filepath.Join(dir, "data", "PG_VERSION")); err != nil {
 		t.Errorf("the old data: %v", err)
@@ -303,7 +318,9 @@ func TestCopyOfARestoredServer(t *testing.T) {
 	check(t, err)
 	w.await(b, "streaming", streams)
 	w.exec(a, "INSERT INTO public.t VALUES (1)")
-	eventually(t, "it has what was written since", func() bool { return w.query(b, "SELECT count(*) FROM public.t") == "1" })
+	eventually(t, "it has what was written since", func() bool {
+		return w.query(b, "SELECT count(*) FROM public.t") == "1"
+	})
 	if s := w.await(b, "streaming", streams); s.Timeline != 1 {
 		t.Errorf("it has a history of its own: %+v", s)
 	}
@@ -336,12 +353,14 @@ func TestRejoinTime(t *testing.T) {
 	}
 	w.startAll()
 	a, b := w.ids[0], w.ids[1]
-	w.exec(a, "SET statement_timeout = 0; INSERT INTO public.t SELECT i, repeat(md5(i::text), 28) FROM generate_series(1, 500000) i")
+	w.exec(a, "SET statement_timeout = 0; INSERT INTO public.t SELECT i, repeat(md5(i::text), "+
+		"28) FROM generate_series(1, 500000) i")
 	w.exec(a, "INSERT INTO public.t SELECT i, repeat(md5(i::text), 28) FROM generate_series(500001, 1000000) i")
 	w.exec(a, "CHECKPOINT")
 	p := diverge(w, func(s *postgres.Store) {
 		for i := range 20 {
-			_, _, err := s.Commit(context.Background(), []replication.Write{keyed(fmt.Sprint("k", i), "/v1/stores/s1/queue", delta("s1", 1))})
+			_, _, err := s.Commit(context.Background(),
+				[]replication.Write{keyed(fmt.Sprint("k", i), "/v1/stores/s1/queue", delta("s1", 1))})
 			check(t, err)
 		}
 		w.exec(a, "UPDATE public.t SET pad = repeat(md5(pad), 28) WHERE i <= 100000")
@@ -353,5 +372,6 @@ func TestRejoinTime(t *testing.T) {
 	check(t, err)
 	w.await(a, "streaming from b", func(s regions.DatabaseStatus) bool { return streams(s) && s.Upstream == b })
 	h, txs := w.lostAt(a)
-	t.Logf("database %s, %s of log past the fork: streams after %v, with %d transactions saved of %s", size, diverged, time.Since(began).Round(10*time.Millisecond), len(txs), h.Region)
+	t.Logf("database %s, %s of log past the fork: streams after %v, with %d transactions saved of %s",
+		size, diverged, time.Since(began).Round(10*time.Millisecond), len(txs), h.Region)
 }

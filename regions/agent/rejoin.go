@@ -63,7 +63,8 @@ func (j *job) saved(file string, lost int) {
 func (a *Agent) beginRejoin(what rejoin) error {
 	m := a.mem().get()
 	// A standby of this very primary in this very epoch has nothing that did not come from there.
-	what.Spare = what.Spare || what.Epoch != 0 && m.Role == regions.RoleStandby && m.Upstream == what.Primary && m.Epoch == what.Epoch
+	what.Spare = what.Spare || what.Epoch != 0 && m.Role == regions.RoleStandby && m.Upstream == what.Primary &&
+		m.Epoch == what.Epoch
 	if old := m.Rejoin; old != nil {
 		// What the one before has done stays done: a folder that is half rewound has nothing more to save.
 		what.Rewinding, what.Saved, what.Exported, what.Lost = old.Rewinding, old.Saved, old.Exported, old.Lost
@@ -72,7 +73,9 @@ func (a *Agent) beginRejoin(what rejoin) error {
 			what.Rewound, what.Spare = old.Rewound, old.Spare
 		}
 	}
-	err := a.mem().update(func(r *remembered) { r.Role, r.Upstream, r.Confirmed, r.Rejoin = regions.RoleStandby, "", false, &what })
+	err := a.mem().update(func(r *remembered) {
+		r.Role, r.Upstream, r.Confirmed, r.Rejoin = regions.RoleStandby, "", false, &what
+	})
 	if err != nil {
 		return err
 	}
@@ -119,7 +122,8 @@ func (a *Agent) rejoin(ctx context.Context, j *job) {
 		a.metrics.rejoins.WithLabelValues(outcome).Inc()
 		a.trouble.set(err)
 		if err == nil {
-			a.cfg.Log.Info("rejoined", "primary", a.mem().get().Upstream, "epoch", a.mem().get().Epoch, "took", time.Since(began))
+			a.cfg.Log.Info("rejoined", "primary", a.mem().get().Upstream, "epoch", a.mem().get().Epoch,
+				"took", time.Since(began))
 			break
 		}
 		if ctx.Err() != nil {
@@ -273,8 +277,10 @@ func (a *Agent) examine(ctx context.Context, j *job, what *rejoin, u upstream) (
 			return 0, fmt.Errorf("save what only this server has: %w", err)
 		}
 	}
-	if next := map[way]regions.LSN{wayAttach: me.position, wayRewind: left}[how]; next != 0 && a.thrownAway(ctx, what.Primary, next) {
-		a.cfg.Log.Info("rejoin", "primary", what.Primary, "way", wayCopy.String(), "why", fmt.Sprintf("%s has thrown away the log after %s", what.Primary, next))
+	if next := map[way]regions.LSN{wayAttach: me.position, wayRewind: left}[how]; next != 0 &&
+		a.thrownAway(ctx, what.Primary, next) {
+		a.cfg.Log.Info("rejoin", "primary", what.Primary, "way", wayCopy.String(),
+			"why", fmt.Sprintf("%s has thrown away the log after %s", what.Primary, next))
 		return wayCopy, nil
 	}
 	if how == wayAttach && me.primary { // no more than the primary has, but a clean end of its log would be
@@ -304,7 +310,8 @@ func (a *Agent) unreadable(cause error) error {
 		return a.note(func(r *rejoin) { r.Copy = true })
 	}
 	kept := a.cfg.Data + keptAside
-	a.cfg.Log.Error("the server cannot be started to save what only it has; its folder is kept", "err", cause, "kept", kept)
+	a.cfg.Log.Error("the server cannot be started to save what only it has; its folder is kept",
+		"err", cause, "kept", kept)
 	if err := os.RemoveAll(kept); err != nil { // of an earlier failure
 		return err
 	}
@@ -329,7 +336,9 @@ func (a *Agent) rewind(ctx context.Context, j *job, primary regions.ID) error {
 	}
 	a.cfg.reached("rewind")
 	source := a.source(primary) + ` options='-c statement_timeout=0 -c idle_in_transaction_session_timeout=0'`
-	cmd := a.fitting().Command("pg_rewind", a.unsynced([]string{"--target-pgdata=" + a.cfg.Data, "--source-server=" + source, "--no-ensure-shutdown", "--progress"})...)
+	cmd := a.fitting().Command("pg_rewind",
+		a.unsynced([]string{"--target-pgdata=" + a.cfg.Data, "--source-server=" + source, "--no-ensure-shutdown",
+			"--progress"})...)
 	if _, err = a.tools.run(ctx, cmd, j.follow("rewind")); err != nil {
 		return err
 	}
@@ -443,12 +452,16 @@ func (a *Agent) copyAnew(ctx context.Context, j *job, primary regions.ID, u upst
 	}
 	j.step("basebackup", 0, 0)
 	source := a.source(primary)
-	cmd := programs.Command("pg_basebackup", a.unsynced([]string{"-D", fresh, "-d", source, "-X", "stream", "-S", regionSlot(a.cfg.Region), "--checkpoint=fast", "--no-password", "--progress", "--no-manifest"})...)
+	cmd := programs.Command("pg_basebackup",
+		a.unsynced([]string{"-D", fresh, "-d", source, "-X", "stream", "-S", regionSlot(a.cfg.Region),
+			"--checkpoint=fast", "--no-password", "--progress", "--no-manifest"})...)
 	if _, err := a.tools.run(ctx, cmd, j.follow("basebackup")); err != nil {
 		_ = os.RemoveAll(fresh)
-		if strings.Contains(err.Error(), syscall.ENOSPC.Error()) || strings.Contains(err.Error(), "No space left on device") {
+		if strings.Contains(err.Error(), syscall.ENOSPC.Error()) ||
+			strings.Contains(err.Error(), "No space left on device") {
 			dir := filepath.Dir(a.cfg.Data)
-			return fmt.Errorf("copy the server of %s: the disk of %s has too little room (%d MiB are free): the copy lies beside the old data, which stays until it is complete; make room, it goes on by itself: %w",
+			return fmt.Errorf("copy the server of %s: the disk of %s has too little room (%d MiB are free): the copy "+
+				"lies beside the old data, which stays until it is complete; make room, it goes on by itself: %w",
 				primary, dir, FreeBytes(dir)>>20, err)
 		}
 		return fmt.Errorf("copy the server of %s: %w", primary, err)
@@ -534,7 +547,8 @@ func NoRoom(dir string) string {
 	if free < 0 || free >= noRoom {
 		return ""
 	}
-	return fmt.Sprintf("the disk of %s is full (%d MiB are free): make room or enlarge it, never by removing files from pg_wal; then it goes on by itself", dir, free>>20)
+	return fmt.Sprintf("the disk of %s is full (%d MiB are free): make room or enlarge it, never by removing files "+
+		"from pg_wal; then it goes on by itself", dir, free>>20)
 }
 
 // FreeBytes is the room that the disk of a folder has, -1 where it cannot be told.

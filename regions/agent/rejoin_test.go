@@ -20,7 +20,8 @@ import (
 // store opens the store of a region's server for writing.
 func (w *world) store(id regions.ID) *postgres.Store {
 	w.t.Helper()
-	s, err := postgres.Open(deadline(w.t), postgres.Config{Write: w.dsn(id, "shortline_writer"), Owner: w.dsn(id, "shortline_owner")})
+	s, err := postgres.Open(deadline(w.t),
+		postgres.Config{Write: w.dsn(id, "shortline_writer"), Owner: w.dsn(id, "shortline_owner")})
 	check(w.t, err)
 	w.t.Cleanup(func() { _ = s.Close() })
 	return s
@@ -35,7 +36,11 @@ func delta(id string, n int) replication.Item {
 }
 
 func keyed(key, path string, items ...replication.Item) replication.Write {
-	return replication.Write{Items: items, Idempotency: &replication.Idempotency{Scope: "till4 POST " + path, Key: key, BodyHash: sha256.Sum256([]byte(key)), TTL: time.Hour}}
+	return replication.Write{
+		Items: items, Idempotency: &replication.Idempotency{
+			Scope: "till4 POST " + path, Key: key, BodyHash: sha256.Sum256([]byte(key)), TTL: time.Hour,
+		},
+	}
 }
 
 // diverge makes b the primary of epoch 2 while a, that has not heard of it, commits more. It returns the promotion.
@@ -86,7 +91,8 @@ func TestLostWritesAreSaved(t *testing.T) {
 			keyed("k2", "/v1/queues", delta("s2", 5), delta("s1", 1)),
 			keyed("k3", "/v1/queues", delta("s2", 5), delta("nowhere", 1)),
 			{Items: []replication.Item{put("s3")}},
-			{Items: []replication.Item{{Queue: &shortline.QueueUpdate{ID: "s3", WaitS: new(600)}}, {Queue: &shortline.QueueUpdate{ID: "s2", ClosedUntil: new(time.Unix(9e9, 0))}}}},
+			{Items: []replication.Item{{Queue: &shortline.QueueUpdate{ID: "s3", WaitS: new(600)}},
+				{Queue: &shortline.QueueUpdate{ID: "s2", ClosedUntil: new(time.Unix(9e9, 0))}}}},
 		} {
 			_, _, err := s.Commit(context.Background(), []replication.Write{write})
 			if err != nil {
@@ -123,7 +129,9 @@ func TestLostWritesAreSaved(t *testing.T) {
 			fmt.Fprintf(&got, "%s by %s %v; ", r.Key, r.By, r.Changes)
 		}
 	}
-	const want = "queue s1 rev 2 length 7; k1 by till4 [0]; queue s2 rev 1 length 5; queue s1 rev 3 length 8; k2 by till4 [0 1]; queue s2 rev 2 length 10; k3 by till4 []; store s3 rev 1; queue s3 rev 1 length 10 wait 600 closed 0; queue s2 rev 0 length 0 wait 0 closed 9000000000; "
+	const want = "queue s1 rev 2 length 7; k1 by till4 [0]; queue s2 rev 1 length 5; queue s1 rev 3 length 8; " +
+		"k2 by till4 [0 1]; queue s2 rev 2 length 10; k3 by till4 []; store s3 rev 1; queue s3 rev 1 length 10 wait " +
+		"600 closed 0; queue s2 rev 0 length 0 wait 0 closed 9000000000; "
 	if got.String() != want {
 		t.Errorf("saved:\n%s\nwant:\n%s", got.String(), want)
 	}

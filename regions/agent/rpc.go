@@ -75,16 +75,20 @@ const root = "/peer/v1/database/"
 // Handler serves a database's commands to controllers.
 func Handler(db regions.Database, v *peer.Verifier) http.Handler {
 	mux := http.NewServeMux()
-	handle(mux, v, "status", 3*time.Second, func(ctx context.Context, _ ask) (regions.DatabaseStatus, error) { return db.Status(ctx) })
+	handle(mux, v, "status", 3*time.Second, func(ctx context.Context, _ ask) (regions.DatabaseStatus, error) {
+		return db.Status(ctx)
+	})
 	handle(mux, v, "detach", 15*time.Second, func(ctx context.Context, in orderOnly) (regions.DatabaseStatus, error) {
 		return db.Detach(ctx, in.Order)
 	})
-	handle(mux, v, "read-only", 30*time.Second, func(ctx context.Context, in orderFlag) (regions.DatabaseStatus, error) {
-		return db.ReadOnly(ctx, in.Order, in.On)
-	})
-	handle(mux, v, "set-sync", 30*time.Second, func(ctx context.Context, in orderNames) (regions.DatabaseStatus, error) {
-		return db.SetSync(ctx, in.Order, in.Sync)
-	})
+	handle(mux, v, "read-only", 30*time.Second,
+		func(ctx context.Context, in orderFlag) (regions.DatabaseStatus, error) {
+			return db.ReadOnly(ctx, in.Order, in.On)
+		})
+	handle(mux, v, "set-sync", 30*time.Second,
+		func(ctx context.Context, in orderNames) (regions.DatabaseStatus, error) {
+			return db.SetSync(ctx, in.Order, in.Sync)
+		})
 	handle(mux, v, "promote", 2*time.Minute, func(ctx context.Context, in orderEpoch) (regions.Promotion, error) {
 		return db.Promote(ctx, in.Order, in.Epoch)
 	})
@@ -92,29 +96,39 @@ func Handler(db regions.Database, v *peer.Verifier) http.Handler {
 		return db.Follow(ctx, in.Order, in.Primary, in.Fork)
 	})
 	if in, ok := db.(regions.Introducer); ok {
-		handle(mux, v, "follow-known", time.Minute, func(ctx context.Context, to orderFollowKnown) (regions.DatabaseStatus, error) {
-			return in.FollowKnown(ctx, to.Order, to.Primary, to.Fork, to.Upstream)
-		})
-		handle(mux, v, "line-up", 15*time.Second, func(ctx context.Context, to orderLineUp) (regions.DatabaseStatus, error) {
-			return in.LineUp(ctx, to.Order, to.Behind)
-		})
+		handle(mux, v, "follow-known", time.Minute,
+			func(ctx context.Context, to orderFollowKnown) (regions.DatabaseStatus, error) {
+				return in.FollowKnown(ctx, to.Order, to.Primary, to.Fork, to.Upstream)
+			})
+		handle(mux, v, "line-up", 15*time.Second,
+			func(ctx context.Context, to orderLineUp) (regions.DatabaseStatus, error) {
+				return in.LineUp(ctx, to.Order, to.Behind)
+			})
 	}
 	if in, ok := db.(regions.Rebuilder); ok {
-		handle(mux, v, "rebuild", time.Minute, func(ctx context.Context, to orderRebuild) (regions.DatabaseStatus, error) {
-			return in.Rebuild(ctx, to.Order, to.Primary)
-		})
+		handle(mux, v, "rebuild", time.Minute,
+			func(ctx context.Context, to orderRebuild) (regions.DatabaseStatus, error) {
+				return in.Rebuild(ctx, to.Order, to.Primary)
+			})
 	}
 	if server, ok := db.(regions.Configurer); ok {
-		handle(mux, v, "settings", 15*time.Second, func(ctx context.Context, in orderSettings) ([]regions.Setting, error) {
-			return server.Settings(ctx, in.Order, in.Change)
+		handle(mux, v, "settings", 15*time.Second,
+			func(ctx context.Context, in orderSettings) ([]regions.Setting, error) {
+				return server.Settings(ctx, in.Order, in.Change)
+			})
+		handle(mux, v, "restart", 15*time.Second, func(ctx context.Context, in orderOnly) (ask, error) {
+			return ask{}, server.Restart(ctx, in.Order)
 		})
-		handle(mux, v, "restart", 15*time.Second, func(ctx context.Context, in orderOnly) (ask, error) { return ask{}, server.Restart(ctx, in.Order) })
 	}
-	handle(mux, v, "checkpoint", SlowestAnswer, func(ctx context.Context, in orderOnly) (ask, error) { return ask{}, db.Checkpoint(ctx, in.Order) })
+	handle(mux, v, "checkpoint", SlowestAnswer, func(ctx context.Context, in orderOnly) (ask, error) {
+		return ask{}, db.Checkpoint(ctx, in.Order)
+	})
 	return mux
 }
 
-func handle[In, Out any](mux *http.ServeMux, v *peer.Verifier, name string, limit time.Duration, do func(context.Context, In) (Out, error)) {
+func handle[In, Out any](
+	mux *http.ServeMux, v *peer.Verifier, name string, limit time.Duration, do func(context.Context, In) (Out, error),
+) {
 	mux.Handle(root+name, peer.Handle(v, func(ctx context.Context, in In) (Out, error) {
 		ctx, cancel := context.WithTimeout(ctx, limit)
 		defer cancel()
@@ -186,7 +200,9 @@ func (c *Client) ReadOnly(ctx context.Context, o regions.Order, on bool) (s regi
 }
 
 // SetSync implements regions.Database.
-func (c *Client) SetSync(ctx context.Context, o regions.Order, sync []regions.ID) (s regions.DatabaseStatus, err error) {
+func (c *Client) SetSync(
+	ctx context.Context, o regions.Order, sync []regions.ID,
+) (s regions.DatabaseStatus, err error) {
 	err = c.call(ctx, "set-sync", orderNames{o, sync}, &s)
 	return s, err
 }
@@ -198,13 +214,17 @@ func (c *Client) Promote(ctx context.Context, o regions.Order, epoch uint64) (p 
 }
 
 // Follow implements regions.Database.
-func (c *Client) Follow(ctx context.Context, o regions.Order, primary regions.ID, fork regions.LSN) (s regions.DatabaseStatus, err error) {
+func (c *Client) Follow(
+	ctx context.Context, o regions.Order, primary regions.ID, fork regions.LSN,
+) (s regions.DatabaseStatus, err error) {
 	err = c.call(ctx, "follow", orderFollow{o, primary, fork}, &s)
 	return s, err
 }
 
 // FollowKnown implements regions.Introducer.
-func (c *Client) FollowKnown(ctx context.Context, o regions.Order, primary regions.ID, fork regions.LSN, u regions.Upstream) (s regions.DatabaseStatus, err error) {
+func (c *Client) FollowKnown(
+	ctx context.Context, o regions.Order, primary regions.ID, fork regions.LSN, u regions.Upstream,
+) (s regions.DatabaseStatus, err error) {
 	err = c.call(ctx, "follow-known", orderFollowKnown{o, primary, fork, u}, &s)
 	return s, err
 }
@@ -216,7 +236,9 @@ func (c *Client) LineUp(ctx context.Context, o regions.Order, behind regions.ID)
 }
 
 // Rebuild implements regions.Rebuilder.
-func (c *Client) Rebuild(ctx context.Context, o regions.Order, primary regions.ID) (s regions.DatabaseStatus, err error) {
+func (c *Client) Rebuild(
+	ctx context.Context, o regions.Order, primary regions.ID,
+) (s regions.DatabaseStatus, err error) {
 	err = c.call(ctx, "rebuild", orderRebuild{o, primary}, &s)
 	return s, err
 }
@@ -227,7 +249,9 @@ func (c *Client) Checkpoint(ctx context.Context, o regions.Order) error {
 }
 
 // Settings implements regions.Configurer.
-func (c *Client) Settings(ctx context.Context, o regions.Order, change map[string]string) (all []regions.Setting, err error) {
+func (c *Client) Settings(
+	ctx context.Context, o regions.Order, change map[string]string,
+) (all []regions.Setting, err error) {
 	err = c.call(ctx, "settings", orderSettings{o, change}, &all)
 	if err != nil && strings.HasSuffix(err.Error(), "answered 404 Not Found") {
 		err = errors.New("its database agent is of an older version, or of --db-driver exec, and changes no settings")

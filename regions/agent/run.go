@@ -100,7 +100,8 @@ func (a *Agent) lockFolder() (unlock func(), err error) {
 	}
 	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
 		_ = lock.Close()
-		return nil, fmt.Errorf("the folder %s is another agent's, which is running: stop it, or name another folder", a.cfg.Dir)
+		return nil, fmt.Errorf("the folder %s is another agent's, which is running: stop it, or name another folder",
+			a.cfg.Dir)
 	}
 	return func() { _ = lock.Close() }, nil
 }
@@ -125,7 +126,8 @@ func (a *Agent) fillData(ctx context.Context) error {
 		case other.leads() && (m.System == "" || other.continues(m.System)):
 			return a.copyFirst(other.id)
 		case m.System != "":
-			return fmt.Errorf("the data folder %s is empty, but the agent remembers a database: bring it back, or remove %s to begin anew", a.cfg.Data, a.mem().path)
+			return fmt.Errorf("the data folder %s is empty, but the agent remembers a database: bring it back, "+
+				"or remove %s to begin anew", a.cfg.Data, a.mem().path)
 		case other != nil:
 			return a.copyFirst(other.id)
 		case a.cfg.Init.Primary:
@@ -133,7 +135,8 @@ func (a *Agent) fillData(ctx context.Context) error {
 		case a.cfg.Init.From != "":
 			return a.copyFirst(a.cfg.Init.From)
 		}
-		return fmt.Errorf("the data folder %s is empty: say whether it becomes a new primary or a copy of another region's server", a.cfg.Data)
+		return fmt.Errorf("the data folder %s is empty: say whether it becomes a new primary or a copy of another "+
+			"region's server", a.cfg.Data)
 	}
 	c, err := a.control(ctx)
 	if err != nil && m.Rejoin == nil {
@@ -143,7 +146,8 @@ func (a *Agent) fillData(ctx context.Context) error {
 		return nil // a rejoin mends it
 	}
 	if m.System != "" && m.System != c.system && m.System != a.ownAncestor().System {
-		return fmt.Errorf("the data folder %s belongs to the database system %s, and the agent's memory to %s: bring the right folder, or remove %s", a.cfg.Data, c.system, m.System, a.mem().path)
+		return fmt.Errorf("the data folder %s belongs to the database system %s, and the agent's memory to %s: "+
+			"bring the right folder, or remove %s", a.cfg.Data, c.system, m.System, a.mem().path)
 	}
 	if m.Role == "" {
 		return a.learn(c.system)
@@ -155,7 +159,8 @@ func (a *Agent) fillData(ctx context.Context) error {
 func (a *Agent) copyFirst(peer regions.ID) error {
 	a.cfg.Log.Info("the data folder is empty and becomes a copy", "peer", peer)
 	return a.mem().update(func(r *remembered) {
-		r.Role, r.Upstream, r.Confirmed, r.Rejoin = regions.RoleStandby, "", false, &rejoin{Primary: peer, Copy: true, Saved: true}
+		r.Role, r.Upstream, r.Confirmed, r.Rejoin = regions.RoleStandby, "", false,
+			&rejoin{Primary: peer, Copy: true, Saved: true}
 	})
 }
 
@@ -173,7 +178,8 @@ func (a *Agent) learn(system string) error {
 	}
 	sync, ok := parseSync(names)
 	if !ok {
-		return fmt.Errorf("synchronous_standby_names is %q; this agent knows ANY 1 (…) of regions: set it so, or reset it", names)
+		return fmt.Errorf(
+			"synchronous_standby_names is %q; this agent knows ANY 1 (…) of regions: set it so, or reset it", names)
 	}
 	return a.mem().update(func(r *remembered) {
 		r.System, r.Role, r.Sync = system, regions.RolePrimary, sync
@@ -299,7 +305,8 @@ func (a *Agent) confirmAlone(ctx context.Context) {
 
 // sweep looks after the peers' slots, now and then. The caller holds busy.
 func (a *Agent) sweep(ctx context.Context) {
-	if time.Since(a.sweptAt) < sweepEvery || !a.server.Load().running() || len(a.cfg.Peers) == 0 && len(a.mem().get().Slots) == 0 {
+	if time.Since(a.sweptAt) < sweepEvery || !a.server.Load().running() ||
+		len(a.cfg.Peers) == 0 && len(a.mem().get().Slots) == 0 {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, time.Second)

@@ -40,7 +40,8 @@ func alone(t *testing.T, change ...func(*Config)) (*world, regions.ID) {
 
 // writable tells whether a write of an ordinary session is taken and acknowledged.
 func (w *world) writable(id regions.ID, i int) bool {
-	return w.tryAs(id, "shortline_writer", "SET statement_timeout = 2000; INSERT INTO public.t VALUES ("+strconv.Itoa(i)+")") == nil
+	return w.tryAs(id,
+		"shortline_writer", "SET statement_timeout = 2000; INSERT INTO public.t VALUES ("+strconv.Itoa(i)+")") == nil
 }
 
 // A primary that is started again takes no writes, and acknowledges none that ask for it, until it is confirmed.
@@ -63,7 +64,8 @@ func TestStartedPrimaryIsFenced(t *testing.T) {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
 	if conn, err := dial(ctx, (&Agent{cfg: w.cfg[id]}).localDSN("shortline_writer", "shortline")); err == nil {
-		if _, err = conn.PgConn().Exec(ctx, "BEGIN READ WRITE; INSERT INTO public.t VALUES (3); COMMIT").ReadAll(); err == nil {
+		if _, err = conn.PgConn().Exec(ctx, "BEGIN READ WRITE; INSERT INTO public.t VALUES (3); COMMIT").
+			ReadAll(); err == nil {
 			t.Error("a commit past the fence was acknowledged")
 		}
 		hangUp(conn)
@@ -87,7 +89,9 @@ func TestStartedPrimaryIsFenced(t *testing.T) {
 		break
 	}
 	check(t, syscall.Kill(s.PID, syscall.SIGKILL))
-	again := w.await(id, "started again", func(now regions.DatabaseStatus) bool { return now.Role == regions.RolePrimary && now.PID != s.PID })
+	again := w.await(id, "started again", func(now regions.DatabaseStatus) bool {
+		return now.Role == regions.RolePrimary && now.PID != s.PID
+	})
 	if !again.Fenced || w.writable(id, 6) {
 		t.Errorf("after a crash: %+v", again)
 	}
@@ -242,8 +246,10 @@ func agentProcess(what string) int {
 	f := strings.Fields(what)
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
-	cfg := Config{Region: regions.ID(f[0]), Dir: f[1], Listen: f[2], Password: testPassword, BeginEpoch: postgres.BeginEpochOver, Peers: map[regions.ID]string{regions.ID(f[3]): f[4]},
-		Settings: map[string]string{"fsync": "off", "shared_buffers": "16MB", "wal_keep_size": "128MB"}, Init: Init{Primary: true, SQL: testSQL()}, Bound: len(f) > 5, Bin: os.Getenv("SHORTLINE_TEST_BIN")}
+	cfg := Config{Region: regions.ID(f[0]), Dir: f[1], Listen: f[2], Password: testPassword,
+		BeginEpoch: postgres.BeginEpochOver, Peers: map[regions.ID]string{regions.ID(f[3]): f[4]},
+		Settings: map[string]string{"fsync": "off", "shared_buffers": "16MB", "wal_keep_size": "128MB"},
+		Init:     Init{Primary: true, SQL: testSQL()}, Bound: len(f) > 5, Bin: os.Getenv("SHORTLINE_TEST_BIN")}
 	if os.Getenv("SHORTLINE_TEST_LOG") != "" {
 		cfg.Log = slog.New(slog.NewTextHandler(os.Stderr, nil))
 		cfg.Output = func(line string) { fmt.Fprintln(os.Stderr, cfg.Region, "|", line) }
@@ -305,7 +311,9 @@ func TestKilledAgent(t *testing.T) {
 			continue
 		}
 		w.start(id)
-		if s := w.await(id, "primary", func(s regions.DatabaseStatus) bool { return s.Role == regions.RolePrimary }); s.PID != pid {
+		if s := w.await(id, "primary", func(s regions.DatabaseStatus) bool {
+			return s.Role == regions.RolePrimary
+		}); s.PID != pid {
 			t.Errorf("the server is %d, was %d", s.PID, pid)
 		}
 		second, err := New(cfg)

@@ -55,20 +55,27 @@ var faults = map[string]struct {
 
 // rejoinSteps are the steps at which the faults come, by the way of the rejoin, and whether the old primary's server runs there.
 var rejoinSteps = map[string]map[string]bool{
-	"rewind": {"examine": true, "export": true, "exported": true, "stop": true, "rewind": false, "pg_rewind": false, "rewound": false, "start": false, "started": true, "ready": true},
-	"copy":   {"examine": true, "exported": true, "pg_basebackup": false, "copied": false, "swap": false, "swapped": false, "start": false, "started": true},
+	"rewind": {"examine": true, "export": true, "exported": true, "stop": true, "rewind": false, "pg_rewind": false,
+		"rewound": false, "start": false, "started": true, "ready": true},
+	"copy": {"examine": true, "exported": true, "pg_basebackup": false, "copied": false, "swap": false,
+		"swapped": false, "start": false, "started": true},
 }
 
 // A rejoin during which something else fails ends by itself in a standby that streams. What only the old primary had is in one file, and at no
 // time does its server take a write.
 func TestSecondFault(t *testing.T) {
 	t.Parallel()
-	short := []string{"rewind/exported/its agent is killed", "rewind/rewound/its agent is killed", "rewind/started/its server is killed", "copy/swap/its agent is killed", "copy/pg_basebackup/the source is killed"}
+	short := []string{
+		"rewind/exported/its agent is killed", "rewind/rewound/its agent is killed",
+		"rewind/started/its server is killed", "copy/swap/its agent is killed",
+		"copy/pg_basebackup/the source is killed",
+	}
 	for way, steps := range rejoinSteps {
 		for step, serverRuns := range steps {
 			for fault, f := range faults {
 				name := way + "/" + step + "/" + fault
-				if f.needServer && !serverRuns || os.Getenv("SHORTLINE_TEST_LONG") != "1" && !slices.Contains(short, name) {
+				if f.needServer && !serverRuns || os.Getenv("SHORTLINE_TEST_LONG") != "1" &&
+					!slices.Contains(short, name) {
 					continue
 				}
 				t.Run(name, func(t *testing.T) {
@@ -91,10 +98,12 @@ func newSecondFault(t *testing.T, anew bool, step string) *secondFault {
 	w.startAll()
 	p := diverge(w, func(store *postgres.Store) {
 		for i := range 3 {
-			_, _, err := store.Commit(context.Background(), []replication.Write{keyed(fmt.Sprint("k", i), "/v1/stores/s1/queue", delta("s1", 1))})
+			_, _, err := store.Commit(context.Background(),
+				[]replication.Write{keyed(fmt.Sprint("k", i), "/v1/stores/s1/queue", delta("s1", 1))})
 			check(t, err)
 		}
-		w.exec(s.a, "INSERT INTO public.t SELECT i, repeat('x', 500) FROM generate_series(1, 10000) i; CREATE TABLE public.more AS TABLE public.t")
+		w.exec(s.a, "INSERT INTO public.t SELECT i, repeat('x', 500) FROM generate_series(1, 10000) i; "+
+			"CREATE TABLE public.more AS TABLE public.t")
 	})
 	w.exec(s.b, "INSERT INTO public.t SELECT i, repeat('y', 500) FROM generate_series(1, 10000) i")
 	_, _, err := w.store(s.b).Commit(deadline(t), []replication.Write{{Items: []replication.Item{delta("s1", 40)}}})
@@ -112,7 +121,8 @@ func newSecondFault(t *testing.T, anew bool, step string) *secondFault {
 	m, err := openMemory(filepath.Join(w.cfg[s.a].Dir, "agent.json"), s.a)
 	check(t, err)
 	check(t, m.update(func(r *remembered) {
-		r.Order, r.Role, r.Rejoin = w.order(2, 1), regions.RoleStandby, &rejoin{Primary: s.b, Epoch: 2, Fork: p.Fork, Copy: anew}
+		r.Order, r.Role, r.Rejoin = w.order(2, 1), regions.RoleStandby,
+			&rejoin{Primary: s.b, Epoch: 2, Fork: p.Fork, Copy: anew}
 	}))
 	check(t, os.Chmod(w.dir, 0o777)) // a program as the step runs as the server's user
 	reached := s.path("reached")
@@ -137,7 +147,10 @@ func (s *secondFault) run() {
 	check(s.t, err)
 	cfg := s.cfg[s.a]
 	s.cmd = exec.Command(self)
-	s.cmd.Env = append(append(os.Environ(), "SHORTLINE_TEST_AGENT="+strings.Join([]string{string(s.a), cfg.Dir, cfg.Listen, string(s.b), s.link.Addr()}, " ")), s.env...)
+	s.cmd.Env = append(
+		append(os.Environ(),
+			"SHORTLINE_TEST_AGENT="+strings.Join([]string{string(s.a), cfg.Dir, cfg.Listen, string(s.b), s.link.Addr()},
+				" ")), s.env...)
 	s.cmd.Stderr = os.Stderr
 	check(s.t, s.cmd.Start())
 }
@@ -186,7 +199,8 @@ func (s *secondFault) watch() {
 		for ; ctx.Err() == nil; time.Sleep(10 * time.Millisecond) {
 			call, done := context.WithTimeout(ctx, time.Second)
 			if conn, err := dial(call, s.dsn(s.a, "shortline_writer")); err == nil {
-				if _, err = conn.PgConn().Exec(call, "BEGIN READ WRITE; INSERT INTO public.t VALUES (-1); COMMIT").ReadAll(); err == nil {
+				if _, err = conn.PgConn().Exec(call, "BEGIN READ WRITE; INSERT INTO public.t VALUES (-1); COMMIT").
+					ReadAll(); err == nil {
 					s.t.Error("the old primary has acknowledged a write")
 					cancel()
 				}
@@ -202,7 +216,9 @@ func (s *secondFault) watch() {
 func (s *secondFault) settle() {
 	s.t.Helper()
 	end := time.Now().Add(2 * time.Minute) // a base backup begins again after pauses
-	for s.value(s.a, "SELECT pg_is_in_recovery() AND EXISTS (SELECT FROM pg_stat_wal_receiver WHERE status = 'streaming')") != "true" {
+	for s.value(s.a,
+		"SELECT pg_is_in_recovery() AND EXISTS (SELECT FROM pg_stat_wal_receiver WHERE status = 'streaming')") !=
+		"true" {
 		if time.Sleep(20 * time.Millisecond); time.Now().After(end) {
 			text, _ := os.ReadFile(filepath.Join(s.cfg[s.a].Dir, "agent.json"))
 			s.t.Fatalf("the old primary does not stream; its agent remembers %s", text)
@@ -216,8 +232,12 @@ func (s *secondFault) settle() {
 		_, _ = s.all[s.b].ReadOnly(deadline(s.t), s.order(2, 1), false)
 		return s.tryAs(s.b, "shortline_writer", "INSERT INTO public.t VALUES (20000)") == nil
 	})
-	const all = "SELECT (SELECT count(*) || ' ' || sum(i) || ' ' || sum(hashtext(pad)) FROM public.t) || ' ' || (SELECT string_agg(store || length, ',' ORDER BY store) FROM shortline.queues)"
-	eventually(s.t, "both have the same", func() bool { v := s.value(s.a, all); return v != "" && v == s.value(s.b, all) })
+	const all = "SELECT (SELECT count(*) || ' ' || sum(i) || ' ' || sum(hashtext(pad)) FROM public.t) || ' ' || " +
+		"(SELECT string_agg(store || length, ',' ORDER BY store) FROM shortline.queues)"
+	eventually(s.t, "both have the same", func() bool {
+		v := s.value(s.a, all)
+		return v != "" && v == s.value(s.b, all)
+	})
 	if got := s.value(s.a, all); !strings.HasPrefix(got, "10001 50025000 ") || !strings.HasSuffix(got, " s143") {
 		s.t.Errorf("the new primary's writes: %s", got)
 	}

@@ -48,7 +48,8 @@ func (a *Agent) seek(ctx context.Context) *neighbour {
 		return nil
 	}
 	return slices.MaxFunc(there, func(m, n *neighbour) int {
-		return cmp.Or(compareBool(m.leads(), n.leads()), compareBool(m.known, n.known), cmp.Compare(m.epoch, n.epoch), cmp.Compare(n.id, m.id))
+		return cmp.Or(compareBool(m.leads(), n.leads()), compareBool(m.known, n.known), cmp.Compare(m.epoch, n.epoch),
+			cmp.Compare(n.id, m.id))
 	})
 }
 
@@ -82,7 +83,8 @@ func (a *Agent) visit(ctx context.Context, id regions.ID) *neighbour {
 }
 
 // errNoPrimary says that a first copy has to wait.
-var errNoPrimary = errors.New("no other region's server that answers is a primary: this one is copied once there is one")
+var errNoPrimary = errors.New(
+	"no other region's server that answers is a primary: this one is copied once there is one")
 
 // firstCopy finds out from whom an empty folder is filled. A server that runs here meanwhile was made by mistake.
 func (a *Agent) firstCopy(ctx context.Context) error {
@@ -150,8 +152,11 @@ func (a *Agent) yield(ctx context.Context, n *neighbour) error {
 	if !older(n.epoch, n.lineage, epoch, mine) {
 		return errors.New("it is not older than the one that was made here: empty the folder of the one that is wrong")
 	}
-	a.cfg.Log.Warn("the database that was made here gives way to an older one; its folder is kept", "peer", n.id, "kept", a.cfg.Data+keptAside)
-	if err := a.mem().update(func(r *remembered) { r.Made, r.System, r.Sync, r.Promoted = false, "", nil, nil }); err != nil {
+	a.cfg.Log.Warn("the database that was made here gives way to an older one; its folder is kept", "peer", n.id,
+		"kept", a.cfg.Data+keptAside)
+	if err := a.mem().update(func(r *remembered) {
+		r.Made, r.System, r.Sync, r.Promoted = false, "", nil, nil
+	}); err != nil {
 		return err
 	}
 	return a.beginRejoin(rejoin{Primary: n.id, Copy: true, Saved: true, Exported: a.cfg.Data + keptAside})

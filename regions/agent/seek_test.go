@@ -48,7 +48,9 @@ func TestEmptyRegion(t *testing.T) {
 	w.await(a, "waiting for a primary", func(s regions.DatabaseStatus) bool { return s.Role == regions.RoleRejoin })
 	w.start(b)
 	w.await(a, "streaming from b", ofB)
-	eventually(t, "a has what counts", func() bool { return w.query(a, "SELECT string_agg(i::text, ',') FROM public.t") == "1" })
+	eventually(t, "a has what counts", func() bool {
+		return w.query(a, "SELECT string_agg(i::text, ',') FROM public.t") == "1"
+	})
 }
 
 // An agent starts again when the region that it was copied from has been removed, and the file with the first SQL as well. Its server keeps no log for

@@ -127,7 +127,8 @@ func withoutSettings(old string, change map[string]string) string {
 func (a *Agent) conninfo(peer regions.ID) string {
 	host, port, _ := splitAddr(a.cfg.Peers[peer])
 	return fmt.Sprintf("host=%s port=%s user=%s passfile=%s dbname=%s application_name=%s sslmode=%s connect_timeout=2",
-		launch.QuoteConninfo(host), port, RoleReplicator, launch.QuoteConninfo(a.passFile()), a.cfg.Database, a.cfg.Region, a.cfg.SSLMode)
+		launch.QuoteConninfo(host), port, RoleReplicator, launch.QuoteConninfo(a.passFile()), a.cfg.Database,
+		a.cfg.Region, a.cfg.SSLMode)
 }
 
 // source is conninfo for a program that copies from a peer. A peer's machine that is gone says nothing: without these a program that only

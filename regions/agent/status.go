@@ -53,7 +53,9 @@ const sqlStatus = `SELECT pg_is_in_recovery(),
 // or starting, and the error is nil.
 func (a *Agent) Status(ctx context.Context) (regions.DatabaseStatus, error) {
 	if a.mem() == nil {
-		return regions.DatabaseStatus{Region: a.cfg.Region, Role: regions.RoleStarting, At: time.Now(), Err: "the agent is starting"}, nil
+		return regions.DatabaseStatus{
+			Region: a.cfg.Region, Role: regions.RoleStarting, At: time.Now(), Err: "the agent is starting",
+		}, nil
 	}
 	a.cache.asking.Lock()
 	defer a.cache.asking.Unlock()
@@ -136,7 +138,8 @@ func (a *Agent) freshStatus(ctx context.Context) (regions.DatabaseStatus, error)
 
 func (a *Agent) readStatus(ctx context.Context) regions.DatabaseStatus {
 	m := a.mem().get()
-	s := regions.DatabaseStatus{Region: a.cfg.Region, Order: m.Order, System: m.System, Epoch: 0, At: time.Now(), Err: a.trouble.get()}
+	s := regions.DatabaseStatus{Region: a.cfg.Region, Order: m.Order, System: m.System, Epoch: 0, At: time.Now(),
+		Err: a.trouble.get()}
 	p := a.server.Load()
 	if p.running() {
 		s.PID = p.PID
@@ -146,7 +149,8 @@ func (a *Agent) readStatus(ctx context.Context) regions.DatabaseStatus {
 		return s
 	}
 	if m.Rejoin != nil {
-		s.Role, s.Rejoin = regions.RoleRejoin, &regions.RejoinStatus{Step: "wait", Exported: m.Rejoin.Exported, Lost: m.Rejoin.Lost}
+		s.Role, s.Rejoin = regions.RoleRejoin,
+			&regions.RejoinStatus{Step: "wait", Exported: m.Rejoin.Exported, Lost: m.Rejoin.Lost}
 		return s
 	}
 	if p != nil && p == a.outdated.Load() {
@@ -198,11 +202,13 @@ func (a *Agent) querySelf(ctx context.Context, conn *pgx.Conn, s *regions.Databa
 	}
 	// Prepared once for a session, which is asked again and again: to plan it takes the server seven times as long as to answer.
 	err := conn.QueryRow(ctx, sqlStatus, pgx.QueryExecModeCacheStatement, peers).
-		Scan(&standby, &s.System, &s.Position, &s.Timeline, &s.ReadOnly, &names, &attached, &s.Streaming, &s.Paused, &flushed)
+		Scan(&standby, &s.System, &s.Position, &s.Timeline, &s.ReadOnly, &names, &attached, &s.Streaming,
+			&s.Paused, &flushed)
 	if err != nil {
 		return err
 	}
-	err = conn.QueryRow(ctx, "SELECT epoch FROM shortline.control WHERE one", pgx.QueryExecModeCacheStatement).Scan(&s.Epoch)
+	err = conn.QueryRow(ctx, "SELECT epoch FROM shortline.control WHERE one", pgx.QueryExecModeCacheStatement).
+		Scan(&s.Epoch)
 	if err != nil && sqlState(err) != stateNoTable && err != pgx.ErrNoRows {
 		return fmt.Errorf("read the control row: %w", err)
 	}

@@ -92,7 +92,9 @@ func newUpgrade(cfg UpgradeConfig) (u *upgrade, err error) {
 	over := func(data string) *Agent {
 		a := &Agent{tools: tools{programs}, metrics: newMetrics(nil)}
 		// The port only names a socket in the agent's folder.
-		a.cfg = Config{Region: known.Region, Dir: cfg.Dir, Data: data, Database: cfg.Database, Listen: ":50433", Bound: true}
+		a.cfg = Config{
+			Region: known.Region, Dir: cfg.Dir, Data: data, Database: cfg.Database, Listen: ":50433", Bound: true,
+		}
 		a.cfg.defaults()
 		a.memory.Store(m)
 		return a
@@ -110,7 +112,8 @@ func (u *upgrade) admit(ctx context.Context) (err error) {
 		return err
 	}
 	m := u.old.mem().get()
-	need, free := folderBytes(u.Data)-folderBytes(filepath.Join(u.Data, "pg_wal"))+noRoom, FreeBytes(filepath.Dir(u.Data))
+	need, free := folderBytes(u.Data)-folderBytes(filepath.Join(u.Data, "pg_wal"))+noRoom,
+		FreeBytes(filepath.Dir(u.Data))
 	switch {
 	case u.old.isStandby() || m.Role != regions.RolePrimary:
 		return fmt.Errorf("%s is a standby: upgrade the primary, and the standbys follow by themselves", m.Region)
@@ -119,7 +122,8 @@ func (u *upgrade) admit(ctx context.Context) (err error) {
 	case !u.Check && u.was.state != "shut down":
 		return errors.New("PostgreSQL still runs, or was not shut down cleanly: start the agent and stop it again")
 	case free >= 0 && free < need:
-		return fmt.Errorf("the disk of %s needs room for a second copy: %d MiB, and %d are free", u.Data, need>>20, free>>20)
+		return fmt.Errorf("the disk of %s needs room for a second copy: %d MiB, and %d are free",
+			u.Data, need>>20, free>>20)
 	}
 	return nil
 }
@@ -199,7 +203,8 @@ func (u *upgrade) carry(dir string, wanted func(name string) bool) error {
 	}
 	for _, e := range entries {
 		name := filepath.Join(dir, e.Name())
-		if info, err := os.Stat(filepath.Join(u.Data, name)); err != nil || !info.Mode().IsRegular() || !wanted(e.Name()) {
+		if info, err := os.Stat(filepath.Join(u.Data, name)); err != nil || !info.Mode().IsRegular() ||
+			!wanted(e.Name()) {
 			continue
 		}
 		text, err := os.ReadFile(filepath.Join(u.Data, name))
@@ -226,7 +231,8 @@ func (u *upgrade) continueHistory(ctx context.Context) error {
 	// Without --force it refuses a folder whose log is still needed. It never moves the position back.
 	first := segmentName(u.was.timeline, max(now.checkpoint, u.was.checkpoint)+regions.LSN(now.segment), now.segment)
 	t := u.next.tools
-	if _, err := t.run(ctx, t.Command("pg_resetwal", "--next-wal-file", first, "-D", u.next.cfg.Data), nil); err != nil {
+	if _, err := t.run(ctx, t.Command("pg_resetwal", "--next-wal-file", first, "-D", u.next.cfg.Data),
+		nil); err != nil {
 		return err
 	}
 	if err := u.carry("pg_wal", func(name string) bool { return strings.HasSuffix(name, ".history") }); err != nil {

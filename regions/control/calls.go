@@ -108,7 +108,9 @@ func (n *Node) Propose(ctx context.Context, c regions.Command) error {
 		case <-pause.C:
 		case <-ctx.Done():
 			pause.Stop()
-			return &regions.RefusedError{Rule: regions.RuleNoLeader, Detail: fmt.Sprintf("no control leader was found: %v", last)}
+			return &regions.RefusedError{
+				Rule: regions.RuleNoLeader, Detail: fmt.Sprintf("no control leader was found: %v", last),
+			}
 		}
 	}
 }
@@ -117,14 +119,18 @@ func (n *Node) Propose(ctx context.Context, c regions.Command) error {
 // error is RuleNoLeader: no other leader is asked to take over a decision that may be out of date.
 func (n *Node) ProposeIn(ctx context.Context, term uint64, c regions.Command) error {
 	if now, ok := n.Leading(); !ok || now != term {
-		return &regions.RefusedError{Rule: regions.RuleNoLeader, Detail: fmt.Sprintf("this node does not lead in term %d any more", term)}
+		return &regions.RefusedError{
+			Rule: regions.RuleNoLeader, Detail: fmt.Sprintf("this node does not lead in term %d any more", term),
+		}
 	}
 	out, err := n.apply(ctx, c)
 	switch {
 	case err != nil:
 		return fmt.Errorf("propose in term %d: %w: %w", term, ErrUnknown, err)
 	case out.Elsewhere:
-		return &regions.RefusedError{Rule: regions.RuleNoLeader, Detail: fmt.Sprintf("this node lost the leadership of term %d", term)}
+		return &regions.RefusedError{
+			Rule: regions.RuleNoLeader, Detail: fmt.Sprintf("this node lost the leadership of term %d", term),
+		}
 	case out.Refused != nil:
 		return out.Refused
 	}
@@ -209,7 +215,10 @@ const applyTimeout = 5 * time.Second
 // apply brings a command into force if this node leads. A restore is none for a control plane that runs.
 func (n *Node) apply(ctx context.Context, c regions.Command) (outcome, error) {
 	if c.Restore != nil {
-		return outcome{Refused: &regions.RefusedError{Rule: regions.RuleInvalid, Detail: "a control plane that runs is not restored; see shortline control restore"}}, nil
+		return outcome{
+			Refused: &regions.RefusedError{Rule: regions.RuleInvalid,
+				Detail: "a control plane that runs is not restored; see shortline control restore"},
+		}, nil
 	}
 	l := n.life.Load()
 	leader, _ := n.Leader()
@@ -235,7 +244,8 @@ func (n *Node) apply(ctx context.Context, c regions.Command) (outcome, error) {
 		n.ahead.proposed(c.NewPrimary.Epoch)
 	}
 	switch err := l.wait(ctx, f, applyTimeout); {
-	case errors.Is(err, raft.ErrNotLeader), errors.Is(err, raft.ErrLeadershipTransferInProgress), errors.Is(err, raft.ErrEnqueueTimeout):
+	case errors.Is(err, raft.ErrNotLeader), errors.Is(err, raft.ErrLeadershipTransferInProgress),
+		errors.Is(err, raft.ErrEnqueueTimeout):
 		return outcome{Elsewhere: true}, nil
 	case err != nil:
 		return outcome{}, err

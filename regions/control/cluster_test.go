@@ -23,7 +23,9 @@ import (
 
 func TestMain(m *testing.M) {
 	// Raft that was shut down may leave a future unanswered, and nobody can end the wait for it.
-	goleak.VerifyTestMain(m, goleak.IgnoreAnyFunction("github.com/shortline/shortline/regions/control.(*life).wait.func1"), goleak.IgnoreAnyFunction("github.com/shortline/shortline/regions/control.(*life).close.func1"))
+	goleak.VerifyTestMain(m,
+		goleak.IgnoreAnyFunction("github.com/shortline/shortline/regions/control.(*life).wait.func1"),
+		goleak.IgnoreAnyFunction("github.com/shortline/shortline/regions/control.(*life).close.func1"))
 }
 
 const (
@@ -164,7 +166,8 @@ func (l *testLog) Write(b []byte) (int, error) {
 const firstPort, ports = 5000, 5000
 
 func newWorld(t *testing.T, voters ...regions.ID) *world {
-	w := &world{t: t, dir: t.TempDir(), addrs: map[regions.ID]string{}, links: map[string]*link{}, nodes: map[string]*running{}, logged: new(testLog)}
+	w := &world{t: t, dir: t.TempDir(), addrs: map[regions.ID]string{}, links: map[string]*link{},
+		nodes: map[string]*running{}, logged: new(testLog)}
 	for len(w.addrs) < len(voters) {
 		l, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", firstPort+rand.IntN(ports)))
 		if err != nil {
@@ -199,8 +202,11 @@ func (w *world) names() []string {
 func (w *world) folder(name string) string { return filepath.Join(w.dir, name) }
 
 func (w *world) config(name string, region regions.ID, voter bool) Config {
-	c := Config{Cluster: "test", Region: region, Node: name, Voter: voter, Dir: w.folder(name), ClusterKeys: peer.Keys{testKey}, Voters: map[regions.ID]string{},
-		Heartbeat: 300 * time.Millisecond, Log: slog.New(slog.NewTextHandler(w.logged, &slog.HandlerOptions{Level: slog.LevelDebug})).With("node", name)}
+	c := Config{Cluster: "test", Region: region, Node: name, Voter: voter, Dir: w.folder(name),
+		ClusterKeys: peer.Keys{testKey}, Voters: map[regions.ID]string{},
+		Heartbeat: 300 * time.Millisecond,
+		Log: slog.New(slog.NewTextHandler(w.logged, &slog.HandlerOptions{Level: slog.LevelDebug})).
+			With("node", name)}
 	for id, addr := range w.addrs {
 		key := name + ">" + string(id)
 		if w.links[key] == nil {

@@ -73,14 +73,16 @@ func (c Config) Validate() error {
 		faults = append(faults, errors.New("control needs the addresses of the voters"))
 	}
 	if _, ok := c.Voters[c.Region]; c.Voter && !ok {
-		faults = append(faults, fmt.Errorf("this node is to be the voter of %s, and none of the voters is of that region", c.Region))
+		faults = append(faults,
+			fmt.Errorf("this node is to be the voter of %s, and none of the voters is of that region", c.Region))
 	}
 	for _, id := range sorted(c.Voters) {
 		if _, err := regions.ParseID(string(id)); err != nil {
 			faults = append(faults, err)
 		}
 		if _, _, err := net.SplitHostPort(c.Voters[id]); err != nil {
-			faults = append(faults, fmt.Errorf("the voter %s has the address %q, which is not one such as 10.0.0.5:8083", id, c.Voters[id]))
+			faults = append(faults,
+				fmt.Errorf("the voter %s has the address %q, which is not one such as 10.0.0.5:8083", id, c.Voters[id]))
 		}
 	}
 	return errors.Join(faults...)

@@ -137,7 +137,10 @@ func TestLeaseIsAskedForAhead(t *testing.T) {
 		w.set("b", regions.Command{Sync: &regions.SyncChange{Move: regions.Grow, Region: id, Attempt: state().Attempt}})
 	}
 	w.set("b", regions.Command{Sync: &regions.SyncChange{Move: regions.Whole, Attempt: state().Attempt}})
-	w.set("b", regions.Command{Intent: &regions.Intent{Kind: regions.Switchover, To: "b", Epoch: 2, From: "a", Members: []regions.ID{"b", "c"}}})
+	w.set("b",
+		regions.Command{Intent: &regions.Intent{
+			Kind: regions.Switchover, To: "b", Epoch: 2, From: "a", Members: []regions.ID{"b", "c"},
+		}})
 	renew := regions.Command{Renew: &regions.Renew{Region: "b", Epoch: 2, Node: "b1", TTLMS: 2000}}
 	var refused *regions.RefusedError
 	if err := w.propose("b", renew); !errors.As(err, &refused) {

@@ -148,7 +148,10 @@ func TestFiveVotersLoseTwo(t *testing.T) {
 	w.set("a", bootstrap("a", ids...))
 	w.allKnow("bootstrap", "a", "b", "c", "d", "e")
 	for _, id := range ids { // one that came late has no vote until it has the log
-		w.until(string(id)+" votes", func() bool { v := w.nodes[string(id)].keeper.voter(); return v != nil && !v.Rejoining })
+		w.until(string(id)+" votes", func() bool {
+			v := w.nodes[string(id)].keeper.voter()
+			return v != nil && !v.Rejoining
+		})
 	}
 	first := w.leader()
 	w.crash(first)
@@ -309,11 +312,13 @@ func TestRestoreWithASoleVoter(t *testing.T) {
 	}
 	for _, name := range []string{"a", "b", "c"} { // whoever leads
 		var refused *regions.RefusedError
-		if err := w.propose(name, regions.Command{Restore: &regions.Restore{Primary: "b", Epoch: 99}}); !errors.As(err, &refused) || refused.Rule != regions.RuleInvalid {
+		if err := w.propose(name, regions.Command{Restore: &regions.Restore{Primary: "b", Epoch: 99}}); !errors.As(err,
+			&refused) || refused.Rule != regions.RuleInvalid {
 			t.Errorf("a restore of a control plane that runs: %v", err)
 		}
 	}
-	restore := RestoreConfig{Cluster: "test", Dir: w.folder("c"), Region: "c", Primary: "b", By: "an operator", Why: "two regions burnt down", Now: time.Unix(1_800_000_000, 0)}
+	restore := RestoreConfig{Cluster: "test", Dir: w.folder("c"), Region: "c", Primary: "b", By: "an operator",
+		Why: "two regions burnt down", Now: time.Unix(1_800_000_000, 0)}
 	if _, _, _, err := Restore(restore); err == nil || !strings.Contains(err.Error(), "in use") {
 		t.Errorf("while the node runs: %v", err)
 	}
@@ -333,7 +338,8 @@ func TestRestoreWithASoleVoter(t *testing.T) {
 		}
 	}
 	before, after, aside, err := Restore(restore)
-	if err != nil || after.State.Epoch <= before.State.Epoch || after.State.Operation == nil || after.State.Operation.Target != "b" {
+	if err != nil || after.State.Epoch <= before.State.Epoch || after.State.Operation == nil ||
+		after.State.Operation.Target != "b" {
 		t.Fatalf("%+v, %v", after, err)
 	}
 	if _, err := os.Stat(filepath.Join(aside, raftFile)); err != nil {
@@ -348,7 +354,9 @@ func TestRestoreWithASoleVoter(t *testing.T) {
 		t.Error("what was there before is gone")
 	}
 	old := w.start("a", "a")
-	w.until("the voter from before is refused", func() bool { return old.Check() != nil && strings.Contains(old.Check().Error(), "restored by force") })
+	w.until("the voter from before is refused", func() bool {
+		return old.Check() != nil && strings.Contains(old.Check().Error(), "restored by force")
+	})
 	w.halt("a")
 	w.wipe("a")
 	w.wipe("b")
@@ -359,7 +367,9 @@ func TestRestoreWithASoleVoter(t *testing.T) {
 	for _, id := range []regions.ID{"a", "b", "c"} {
 		w.untilVotes(id, true)
 	}
-	w.until("nobody is left out", func() bool { return !w.nodes["a"].keeper.voter().Rejoining && !w.nodes["b"].keeper.voter().Rejoining })
+	w.until("nobody is left out", func() bool {
+		return !w.nodes["a"].keeper.voter().Rejoining && !w.nodes["b"].keeper.voter().Rejoining
+	})
 	w.crash("c")
 	w.set("a", remark("without the sole voter"))
 
@@ -368,7 +378,8 @@ func TestRestoreWithASoleVoter(t *testing.T) {
 	if err := os.WriteFile(file, text, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	_, after, _, err = Restore(RestoreConfig{Cluster: "test", Dir: filepath.Join(t.TempDir(), "new"), Region: "c", From: file, Epoch: 40, Now: time.Unix(1_800_000_000, 0)})
+	_, after, _, err = Restore(RestoreConfig{Cluster: "test", Dir: filepath.Join(t.TempDir(), "new"), Region: "c",
+		From: file, Epoch: 40, Now: time.Unix(1_800_000_000, 0)})
 	if err != nil || after.State.Epoch != 40 || after.State.Operation.Target != "a" {
 		t.Errorf("from a backup: epoch %d, %v", after.State.Epoch, err)
 	}
@@ -416,7 +427,8 @@ func testRegister(t *testing.T, kill bool) {
 				guess := n.State().Attempt + uint32(rand.IntN(2))
 				ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
 				called := time.Since(begun)
-				err := n.Propose(ctx, regions.Command{Sync: &regions.SyncChange{Move: regions.Grow, Region: "b", Attempt: guess}})
+				err := n.Propose(ctx,
+					regions.Command{Sync: &regions.SyncChange{Move: regions.Grow, Region: "b", Attempt: guess}})
 				cancel()
 				returned := time.Since(begun)
 				var why *regions.RefusedError
@@ -431,7 +443,9 @@ func testRegister(t *testing.T, kill bool) {
 					time.Sleep(100 * time.Millisecond) // cut off, most likely
 				}
 				mu.Lock()
-				history = append(history, porcupine.Operation{ClientId: client, Input: in{guess}, Output: o, Call: int64(called), Return: int64(returned)})
+				history = append(history, porcupine.Operation{
+					ClientId: client, Input: in{guess}, Output: o, Call: int64(called), Return: int64(returned),
+				})
 				mu.Unlock()
 				time.Sleep(time.Duration(rand.IntN(pace)) * time.Millisecond)
 			}

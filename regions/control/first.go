@@ -32,10 +32,12 @@ func (n *Node) firstStart(ctx context.Context) (rejoining bool, err error) {
 		case blank >= need:
 			return false, nil
 		case known != "":
-			n.log.Warn("this voter is new to a cluster that is not: it gets the log from the others before it votes", "voter", known)
+			n.log.Warn("this voter is new to a cluster that is not: it gets the log from the others before it votes",
+				"voter", known)
 			return true, nil
 		case try == 20:
-			n.log.Warn("a new voter waits for the others to answer, to know whether the cluster is new, too", "answered", blank, "needed", need)
+			n.log.Warn("a new voter waits for the others to answer, to know whether the cluster is new, too",
+				"answered", blank, "needed", need)
 		}
 		select {
 		case <-ctx.Done():

@@ -109,7 +109,8 @@ func (n *Node) followOnce(ctx context.Context, id regions.ID) error {
 	defer cancel()
 	v := n.View()
 	var out news
-	if err := n.client.Call(ctx, n.cfg.Voters[id], pathFollow, follower{n.asking(), v.Index, followWait.Milliseconds()}, &out); err != nil {
+	if err := n.client.Call(ctx, n.cfg.Voters[id], pathFollow, follower{n.asking(), v.Index, followWait.Milliseconds()},
+		&out); err != nil {
 		return err
 	}
 	if why, _ := judge(n.hello(id), hello{Cluster: out.Cluster, ClusterID: out.ClusterID}); why != "" {

@@ -55,11 +55,14 @@ type verdict struct {
 func judge(mine, theirs hello) (why string, newer bool) {
 	switch {
 	case theirs.Cluster != mine.Cluster:
-		return fmt.Sprintf("this is a voter of the cluster %q, not of %q; give all nodes of one cluster the same --deployment, and each cluster its own --cluster-key", mine.Cluster, theirs.Cluster), false
+		return fmt.Sprintf("this is a voter of the cluster %q, not of %q; give all nodes of one cluster the same "+
+			"--deployment, and each cluster its own --cluster-key", mine.Cluster, theirs.Cluster), false
 	case theirs.ClusterID != "" && mine.ClusterID != "" && theirs.ClusterID != mine.ClusterID:
-		return fmt.Sprintf("this voter's data is of another cluster (%s, not %s) of the same name", mine.ClusterID, theirs.ClusterID), false
+		return fmt.Sprintf("this voter's data is of another cluster (%s, not %s) of the same name",
+			mine.ClusterID, theirs.ClusterID), false
 	case theirs.Incarnation != 0 && mine.Incarnation != 0 && theirs.Incarnation < mine.Incarnation:
-		return "the control state was restored by force without this voter; empty its control folder and start it again", false
+		return "the control state was restored by force without this voter; empty its control folder and " +
+			"start it again", false
 	case mine.Incarnation != 0 && theirs.Incarnation > mine.Incarnation:
 		return "this voter's data is from before a restore", true
 	}
@@ -87,7 +90,8 @@ func call(conn net.Conn, keys peer.Keys, mine hello) (verdict, error) {
 	}
 	nonces := make([]byte, 2*nonceSize)
 	_, _ = rand.Read(nonces[:nonceSize]) // never returns an error
-	if _, err := conn.Write(append([]byte(magic), append(nonces[:nonceSize:nonceSize], frame(text)...)...)); err != nil {
+	if _, err := conn.Write(append([]byte(magic), append(nonces[:nonceSize:nonceSize], frame(text)...)...)); err !=
+		nil {
 		return v, err
 	}
 	answer := make([]byte, nonceSize+sha256.Size)
@@ -124,7 +128,8 @@ func answer(conn net.Conn, keys peer.Keys, say func(hello) verdict) (hello, erro
 		return theirs, err
 	}
 	_, _ = rand.Read(nonces[nonceSize:]) // never returns an error
-	if _, err := conn.Write(append(nonces[nonceSize:len(nonces):len(nonces)], mac([]byte(keys[0]), "answer", nonces, text)...)); err != nil {
+	if _, err := conn.Write(append(nonces[nonceSize:len(nonces):len(nonces)],
+		mac([]byte(keys[0]), "answer", nonces, text)...)); err != nil {
 		return theirs, err
 	}
 	proof := make([]byte, sha256.Size)

@@ -66,11 +66,17 @@ func openKeeper(cfg Config) (*keeper, error) {
 	}
 	switch {
 	case k.kept.Cluster != cfg.Cluster:
-		return nil, fmt.Errorf("the control folder %s is of the cluster %q, this node of %q; give it a folder of its own", cfg.Dir, k.kept.Cluster, cfg.Cluster)
+		return nil,
+			fmt.Errorf("the control folder %s is of the cluster %q, this node of %q; give it a folder of its own",
+				cfg.Dir, k.kept.Cluster, cfg.Cluster)
 	case k.cached != nil && k.cached.Cluster != cfg.Cluster:
-		return nil, fmt.Errorf("the control folder %s is of the cluster %q, this node of %q; give it a folder of its own", cfg.Dir, k.cached.Cluster, cfg.Cluster)
+		return nil,
+			fmt.Errorf("the control folder %s is of the cluster %q, this node of %q; give it a folder of its own",
+				cfg.Dir, k.cached.Cluster, cfg.Cluster)
 	case k.cached != nil && k.cached.Region != cfg.Region:
-		return nil, fmt.Errorf("the control folder %s is that of the voter of %s, this node is of %s; give it a folder of its own", cfg.Dir, k.cached.Region, cfg.Region)
+		return nil,
+			fmt.Errorf("the control folder %s is that of the voter of %s, this node is of %s; "+
+				"give it a folder of its own", cfg.Dir, k.cached.Region, cfg.Region)
 	}
 	return k, nil
 }

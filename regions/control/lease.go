@@ -42,7 +42,9 @@ func (c LeaseConfig) Validate() error {
 		faults = append(faults, fmt.Errorf("a lease of %v (--lease-ttl) is longer than %v", c.TTL, MaxTTL))
 	}
 	if c.Margin < 0 || c.Every <= 0 || c.TTL < 2*c.Every+c.Margin {
-		faults = append(faults, fmt.Errorf("a lease of %v that is renewed every %v and not used for its last %v would not last through one renewal that is lost", c.TTL, c.Every, c.Margin))
+		faults = append(faults,
+			fmt.Errorf("a lease of %v that is renewed every %v and not used for its last %v would not last through "+
+				"one renewal that is lost", c.TTL, c.Every, c.Margin))
 	}
 	if c.Region == "" || c.Node == "" {
 		faults = append(faults, errors.New("a lease needs a region and a node"))
@@ -98,13 +100,18 @@ func NewLease(cfg LeaseConfig, plane Plane) (*Lease, error) {
 	}
 	cfg = cfg.withDefaults()
 	l := &Lease{cfg: cfg, plane: plane, log: cfg.Log.With("part", "lease"), given: make(chan struct{})}
-	l.renewals = prometheus.NewCounterVec(prometheus.CounterOpts{Name: "shortline_lease_renewals_total", Help: "Renewals of the write lease that this node asked for, by result."}, []string{"result"})
+	l.renewals = prometheus.NewCounterVec(prometheus.CounterOpts{Name: "shortline_lease_renewals_total",
+		Help: "Renewals of the write lease that this node asked for, by result."}, []string{"result"})
 	for _, result := range []string{"renewed", "waiting", "refused", "failed"} {
 		l.renewals.WithLabelValues(result)
 	}
-	l.took = prometheus.NewHistogram(prometheus.HistogramOpts{Name: "shortline_lease_renewal_seconds", Help: "How long a renewal of the write lease took.", Buckets: []float64{.005, .01, .025, .05, .1, .25, .5, 1, 2}})
+	l.took = prometheus.NewHistogram(prometheus.HistogramOpts{
+		Name: "shortline_lease_renewal_seconds", Help: "How long a renewal of the write lease took.",
+		Buckets: []float64{.005, .01, .025, .05, .1, .25, .5, 1, 2},
+	})
 	cfg.Registerer.MustRegister(l.renewals, l.took, prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "shortline_lease_remaining_seconds", Help: "For how long this node may still acknowledge writes without another renewal; 0: it may not."},
+		Name: "shortline_lease_remaining_seconds",
+		Help: "For how long this node may still acknowledge writes without another renewal; 0: it may not."},
 		func() float64 { return l.Remaining().Seconds() }))
 	return l, nil
 }
@@ -116,7 +123,8 @@ func (l *Lease) Check() (epoch uint64, err error) {
 		return 0, l.why()
 	}
 	if now := l.cfg.Clock(); now >= g.until {
-		return 0, fmt.Errorf("%w: it lapsed %v ago, as it could not be renewed", ErrNoLease, (now - g.until).Round(time.Millisecond))
+		return 0, fmt.Errorf("%w: it lapsed %v ago, as it could not be renewed",
+			ErrNoLease, (now - g.until).Round(time.Millisecond))
 	}
 	return g.epoch, nil
 }
@@ -273,7 +281,9 @@ func (l *Lease) surrender(ctx context.Context, epoch uint64) {
 	l.giveUp(epoch)
 	ctx, cancel := context.WithTimeout(ctx, l.cfg.TTL)
 	defer cancel()
-	err := l.plane.Propose(ctx, regions.Command{At: time.Now(), By: l.cfg.Node, Surrender: &regions.Surrender{Region: l.cfg.Region, Epoch: epoch, Node: l.cfg.Node}})
+	err := l.plane.Propose(ctx,
+		regions.Command{At: time.Now(), By: l.cfg.Node,
+			Surrender: &regions.Surrender{Region: l.cfg.Region, Epoch: epoch, Node: l.cfg.Node}})
 	if err != nil {
 		l.log.Debug("giving the lease back", "epoch", epoch, "err", err)
 	}

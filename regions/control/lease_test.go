@@ -28,7 +28,8 @@ func newCourt(t *testing.T, seed uint64, slowest time.Duration) *court {
 	if why != nil {
 		t.Fatal(why)
 	}
-	c := &court{state: s, changed: make(chan struct{}), renewed: map[string]time.Time{}, rng: rand.New(rand.NewPCG(seed, 1)), slowest: slowest}
+	c := &court{state: s, changed: make(chan struct{}), renewed: map[string]time.Time{},
+		rng: rand.New(rand.NewPCG(seed, 1)), slowest: slowest}
 	for _, id := range []regions.ID{"b", "c"} {
 		c.must(t, regions.Command{Sync: &regions.SyncChange{Move: regions.Grow, Region: id, Attempt: c.state.Attempt}})
 	}
@@ -170,7 +171,10 @@ func trial(t *testing.T, seed uint64) (broken string) {
 		if rng.IntN(2) == 0 {
 			kind, to = regions.Switchover, "b"
 		}
-		c.must(t, regions.Command{Intent: &regions.Intent{Kind: kind, To: to, Epoch: 2, From: "a", Members: []regions.ID{"b", "c"}}})
+		c.must(t,
+			regions.Command{
+				Intent: &regions.Intent{Kind: kind, To: to, Epoch: 2, From: "a", Members: []regions.ID{"b", "c"}},
+			})
 
 		wait := regions.Policy{}.WithDefaults().For(c.now().Lease).LeaseWait() // by the controller's clock, which is the true one here
 		c.mu.Lock()
@@ -213,7 +217,9 @@ func TestLeaseIsHeldWhileItIsRenewed(t *testing.T) {
 		c := newCourt(t, 1, 50*time.Millisecond)
 		s := &seat{court: c}
 		begun := time.Now()
-		l, err := NewLease(LeaseConfig{Region: "a", Node: "a1", Clock: func() time.Duration { return time.Since(begun) }}, s)
+		l, err := NewLease(LeaseConfig{Region: "a", Node: "a1", Clock: func() time.Duration {
+			return time.Since(begun)
+		}}, s)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -246,7 +252,10 @@ func TestLeaseIsHeldWhileItIsRenewed(t *testing.T) {
 		}
 
 		// An operation is called off: the lease of the new epoch is taken without a pause.
-		c.must(t, regions.Command{Intent: &regions.Intent{Kind: regions.Switchover, To: "b", Epoch: 2, From: "a", Members: []regions.ID{"b", "c"}}})
+		c.must(t,
+			regions.Command{Intent: &regions.Intent{
+				Kind: regions.Switchover, To: "b", Epoch: 2, From: "a", Members: []regions.ID{"b", "c"},
+			}})
 		time.Sleep(200 * time.Millisecond)
 		if _, err := l.Check(); !errors.Is(err, ErrNoLease) || len(c.now().Lease.Holders) != 0 {
 			t.Errorf("during a switchover: %v, holders %v", err, c.now().Lease.Holders)
@@ -272,7 +281,8 @@ func TestLeaseIsHeldWhileItIsRenewed(t *testing.T) {
 }
 
 func TestLeaseConfig(t *testing.T) {
-	for _, bad := range []LeaseConfig{{Region: "a"}, {Node: "n"}, {Region: "a", Node: "n", TTL: time.Minute}, {Region: "a", Node: "n", TTL: 500 * time.Millisecond},
+	for _, bad := range []LeaseConfig{{Region: "a"}, {Node: "n"}, {Region: "a", Node: "n", TTL: time.Minute},
+		{Region: "a", Node: "n", TTL: 500 * time.Millisecond},
 		{Region: "a", Node: "n", Margin: -1}, {Region: "a", Node: "n", Margin: time.Second}} {
 		if bad.Validate() == nil {
 			t.Errorf("%+v is accepted", bad)

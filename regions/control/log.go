@@ -20,8 +20,10 @@ func raftLog(log *slog.Logger) hclog.Logger {
 }
 
 // repeated is what raft says again and again while a voter is away; that it is, is said once by life.beat.
-var repeated = []string{"failed to heartbeat", "failed to appendEntries", "failed to contact", "failed to make requestVote", "failed to make requestPreVote",
-	"failed to pipeline", "Election timeout reached", "heartbeat timeout reached", "pre-vote", "rejecting", "failed to get previous log", "failed to send snapshot"}
+var repeated = []string{"failed to heartbeat", "failed to appendEntries", "failed to contact",
+	"failed to make requestVote", "failed to make requestPreVote",
+	"failed to pipeline", "Election timeout reached", "heartbeat timeout reached", "pre-vote", "rejecting",
+	"failed to get previous log", "failed to send snapshot"}
 
 type sink struct{ log *slog.Logger }
 

@@ -83,8 +83,10 @@ func New(cfg Config) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	n := &Node{cfg: cfg, log: cfg.Log.With("part", "control"), client: client, verifier: verifier, mux: http.NewServeMux(),
-		changed: make(chan struct{}), incoming: make(chan net.Conn), deciding: cfg.Voter, blank: map[regions.ID]bool{}, slack: 2}
+	n := &Node{cfg: cfg, log: cfg.Log.With("part", "control"), client: client, verifier: verifier,
+		mux:     http.NewServeMux(),
+		changed: make(chan struct{}), incoming: make(chan net.Conn), deciding: cfg.Voter,
+		blank: map[regions.ID]bool{}, slack: 2}
 	if n.keeper, err = openKeeper(cfg); err != nil {
 		return nil, err
 	}
@@ -116,7 +118,8 @@ func (n *Node) Run(ctx context.Context, l net.Listener) error {
 		group.Go(func() error { return n.follow(alive) })
 		return group.Wait()
 	}
-	p := &port{identity: n.cfg.Identity, streams: n.incoming, calls: newQueue(l.Addr()), answer: n.answer, refused: n.refused}
+	p := &port{identity: n.cfg.Identity, streams: n.incoming, calls: newQueue(l.Addr()), answer: n.answer,
+		refused: n.refused}
 	server := peer.NewServer(n.mux, 30*time.Second, n.log)
 	group.Go(func() error { return p.run(answering, l) })
 	group.Go(func() error {
@@ -261,10 +264,12 @@ func (n *Node) isForeign() bool {
 // hello is how this voter presents itself.
 func (n *Node) hello(to regions.ID) hello {
 	v := n.View()
-	return hello{Cluster: n.cfg.Cluster, ClusterID: v.State.ClusterID, Incarnation: v.Incarnation, From: n.cfg.Region, To: to}
+	return hello{Cluster: n.cfg.Cluster, ClusterID: v.State.ClusterID, Incarnation: v.Incarnation,
+		From: n.cfg.Region, To: to}
 }
 
-const superseded = "the control state was restored by force without this voter; empty its control folder and start it again"
+const superseded = "the control state was restored by force without this voter; empty its control folder " +
+	"and start it again"
 
 // answer does the rest of a voter's handshake.
 func (n *Node) answer(conn net.Conn, region regions.ID) error {
@@ -279,9 +284,11 @@ func (n *Node) answer(conn net.Conn, region regions.ID) error {
 		case region != "" && region != theirs.From:
 			v.Why = fmt.Sprintf("the certificate shown is of %s, not of %s", region, theirs.From)
 		case theirs.To != n.cfg.Region:
-			v.Why = fmt.Sprintf("this is the voter of %s, not of %s; see to the addresses of --control-voters", n.cfg.Region, theirs.To)
+			v.Why = fmt.Sprintf("this is the voter of %s, not of %s; see to the addresses of --control-voters",
+				n.cfg.Region, theirs.To)
 		case !known || theirs.From == n.cfg.Region:
-			v.Why = fmt.Sprintf("%s is none of the other voters of %s; give every voter the same --control-voters", theirs.From, n.cfg.Region)
+			v.Why = fmt.Sprintf("%s is none of the other voters of %s; give every voter the same --control-voters",
+				theirs.From, n.cfg.Region)
 		}
 		return v
 	})

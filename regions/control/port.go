@@ -82,7 +82,8 @@ func (p *port) sort(ctx context.Context, conn net.Conn) error {
 	var region regions.ID
 	if p.identity != nil {
 		if first[0] != 0x16 { // the first byte of TLS
-			return errors.New("it came without TLS; give every node --cluster-tls-ca, --cluster-tls-cert and --cluster-tls-key")
+			return errors.New(
+				"it came without TLS; give every node --cluster-tls-ca, --cluster-tls-cert and --cluster-tls-key")
 		}
 		secure := p.identity.ServerConn(peeked, "h2")
 		if err := secure.HandshakeContext(ctx); err != nil {

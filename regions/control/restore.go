@@ -63,12 +63,15 @@ func Restore(cfg RestoreConfig) (before, after View, aside string, err error) {
 	case base.State.ClusterID == "":
 		return before, after, "", errors.New("there is no control state to go on from; name a backup")
 	case base.Cluster != cfg.Cluster:
-		return before, after, "", fmt.Errorf("the control state is that of the cluster %q, not of %q", base.Cluster, cfg.Cluster)
+		return before, after, "", fmt.Errorf("the control state is that of the cluster %q, not of %q",
+			base.Cluster, cfg.Cluster)
 	}
 	if _, ok := base.State.Regions[cfg.Region]; !ok {
 		return before, after, "", fmt.Errorf("the control state knows of no region %s", cfg.Region)
 	}
-	next, why := regions.Apply(base.State, regions.Command{At: cfg.Now, By: cfg.By, Why: cfg.Why, Restore: &regions.Restore{Primary: cfg.Primary, Epoch: cfg.Epoch, Database: cfg.Database}})
+	next, why := regions.Apply(base.State,
+		regions.Command{At: cfg.Now, By: cfg.By, Why: cfg.Why,
+			Restore: &regions.Restore{Primary: cfg.Primary, Epoch: cfg.Epoch, Database: cfg.Database}})
 	if why != nil {
 		return before, after, "", why
 	}
@@ -120,7 +123,9 @@ func (cfg RestoreConfig) base(log hclogger) (kept, uint64, error) {
 }
 
 // replay reads a voter's snapshot and its whole log, as if all of that had been agreed on.
-func replay(logs raft.LogStore, stable raft.StableStore, snaps raft.SnapshotStore, cluster string) (kept, uint64, error) {
+func replay(
+	logs raft.LogStore, stable raft.StableStore, snaps raft.SnapshotStore, cluster string,
+) (kept, uint64, error) {
 	l := &ledger{clock: Boottime, renewed: map[string]time.Duration{}, changed: func(kept, bool) {}}
 	l.kept.Cluster = cluster
 	var index, term uint64
@@ -192,7 +197,11 @@ func (cfg RestoreConfig) write(k kept, term uint64, log hclogger) error {
 		return fmt.Errorf("write the term: %w", err)
 	}
 	_, nowhere := raft.NewInmemTransport("")
-	sole := raft.Configuration{Servers: []raft.Server{{ID: raft.ServerID(cfg.Region), Address: raft.ServerAddress(cfg.Region), Suffrage: raft.Voter}}}
+	sole := raft.Configuration{
+		Servers: []raft.Server{
+			{ID: raft.ServerID(cfg.Region), Address: raft.ServerAddress(cfg.Region), Suffrage: raft.Voter},
+		},
+	}
 	sink, err := snaps.Create(raft.SnapshotVersionMax, k.Index, term, sole, 1, nowhere)
 	if err != nil {
 		return fmt.Errorf("write the control state: %w", err)
@@ -200,5 +209,6 @@ func (cfg RestoreConfig) write(k kept, term uint64, log hclogger) error {
 	if err := snapshot(k).Persist(sink); err != nil {
 		return fmt.Errorf("write the control state: %w", err)
 	}
-	return errors.Join(writeJSON(filepath.Join(cfg.Dir, stateFile), k), writeJSON(filepath.Join(cfg.Dir, voterFile), voterState{Cluster: cfg.Cluster, Region: cfg.Region}))
+	return errors.Join(writeJSON(filepath.Join(cfg.Dir, stateFile), k),
+		writeJSON(filepath.Join(cfg.Dir, voterFile), voterState{Cluster: cfg.Cluster, Region: cfg.Region}))
 }

@@ -115,8 +115,11 @@ func (l *life) touch(id regions.ID) error {
 	var both errgroup.Group
 	for range 2 {
 		both.Go(func() error {
-			c := raft.RequestPreVoteRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(l.n.cfg.Region), Addr: []byte(l.n.cfg.Region)}}
-			return l.wire.RequestPreVote(raft.ServerID(id), raft.ServerAddress(id), &c, new(raft.RequestPreVoteResponse))
+			c := raft.RequestPreVoteRequest{RPCHeader: raft.RPCHeader{
+				ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(l.n.cfg.Region), Addr: []byte(l.n.cfg.Region),
+			}}
+			return l.wire.RequestPreVote(raft.ServerID(id), raft.ServerAddress(id), &c,
+				new(raft.RequestPreVoteResponse))
 		})
 	}
 	return both.Wait()

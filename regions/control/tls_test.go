@@ -58,7 +58,9 @@ func (i *issuer) identity(deployment string, region regions.ID) *pki.Identity {
 	i.t.Helper()
 	cert, key, err := i.ca.Issue(pki.Name{Region: string(region), Node: "node"}, time.Hour, time.Now())
 	base := filepath.Join(i.t.TempDir(), string(region))
-	f := pki.Files{CA: base + ".ca", Cert: base + ".pem", Key: base + ".key", CRL: filepath.Join(i.dir, "ca", pki.RevokedFile)}
+	f := pki.Files{
+		CA: base + ".ca", Cert: base + ".pem", Key: base + ".key", CRL: filepath.Join(i.dir, "ca", pki.RevokedFile),
+	}
 	i.last[region] = f.Cert
 	for path, text := range map[string][]byte{f.CA: i.ca.Trusted(), f.Cert: cert, f.Key: key} {
 		err = errors.Join(err, durable.WriteFile(path, text))
@@ -102,7 +104,8 @@ func TestVotersOverTLS(t *testing.T) {
 	if v, err := raftAs(ours.identity("test", "b").Client("a")); err != nil || v.Why != "" {
 		t.Fatalf("a voter: %+v, %v", v, err)
 	}
-	if v, err := raftAs(ours.identity("test", "c").Client("a")); err != nil || !strings.Contains(v.Why, "of c, not of b") {
+	if v, err := raftAs(ours.identity("test", "c").Client("a")); err != nil ||
+		!strings.Contains(v.Why, "of c, not of b") {
 		t.Errorf("another region's certificate: %+v, %v", v, err)
 	}
 	for name, cfg := range map[string]*tls.Config{
@@ -114,7 +117,8 @@ func TestVotersOverTLS(t *testing.T) {
 			t.Errorf("raft with %s: %+v", name, v)
 		}
 	}
-	if _, err := raftAs(theirs.identity("test", "b").Client("a")); err == nil || !strings.Contains(err.Error(), "unknown authority") {
+	if _, err := raftAs(theirs.identity("test", "b").Client("a")); err == nil ||
+		!strings.Contains(err.Error(), "unknown authority") {
 		t.Errorf("a voter of another authority was not found out by the caller: %v", err)
 	}
 	lost := ours.identity("test", "b")
@@ -130,14 +134,16 @@ func TestVotersOverTLS(t *testing.T) {
 		}
 		time.Sleep(10 * time.Millisecond)
 	}
-	for name, id := range map[string]*pki.Identity{"no TLS": nil, "another authority": theirs.identity("test", "b"), "a revoked one": lost, "ours": ours.identity("test", "b")} {
+	for name, id := range map[string]*pki.Identity{"no TLS": nil, "another authority": theirs.identity("test", "b"),
+		"a revoked one": lost, "ours": ours.identity("test", "b")} {
 		c, err := peer.NewClient(peer.Keys{testKey}, id)
 		if err != nil {
 			t.Fatal(err)
 		}
 		defer c.Close()
 		var p probe
-		if err := c.Call(ctx, w.addrs["a"], pathProbe, probing{asked: asked{Cluster: "test"}, From: "b"}, &p); (err == nil) != (name == "ours") {
+		if err := c.Call(ctx, w.addrs["a"], pathProbe, probing{asked: asked{Cluster: "test"}, From: "b"},
+			&p); (err == nil) != (name == "ours") {
 			t.Errorf("a call with %s: %+v, %v", name, p, err)
 		}
 	}

@@ -50,7 +50,9 @@ func (n *Node) vote(ctx context.Context) error {
 		if err != nil || ctx.Err() != nil {
 			return err
 		}
-		if err := n.keeper.setVoter(voterState{Cluster: n.cfg.Cluster, Region: n.cfg.Region, Rejoining: rejoining}); err != nil {
+		if err := n.keeper.setVoter(voterState{
+			Cluster: n.cfg.Cluster, Region: n.cfg.Region, Rejoining: rejoining,
+		}); err != nil {
 			return err
 		}
 	}
@@ -68,7 +70,8 @@ func (n *Node) exists() (bool, error) {
 	_, err := os.Stat(filepath.Join(n.cfg.Dir, raftFile))
 	switch {
 	case err == nil && n.keeper.voter() == nil:
-		return false, fmt.Errorf("%s has %s and no %s: it is no voter's folder, or was damaged; empty it, and the voter gets everything from the others", n.cfg.Dir, raftFile, voterFile)
+		return false, fmt.Errorf("%s has %s and no %s: it is no voter's folder, or was damaged; empty it, "+
+			"and the voter gets everything from the others", n.cfg.Dir, raftFile, voterFile)
 	case err == nil:
 		return true, nil
 	case !errors.Is(err, os.ErrNotExist):
@@ -145,7 +148,8 @@ func (n *Node) raftConfig() *raft.Config {
 func (n *Node) configuration() raft.Configuration {
 	var c raft.Configuration
 	for _, id := range sorted(n.cfg.Voters) {
-		c.Servers = append(c.Servers, raft.Server{ID: raft.ServerID(id), Address: raft.ServerAddress(id), Suffrage: raft.Voter})
+		c.Servers = append(c.Servers,
+			raft.Server{ID: raft.ServerID(id), Address: raft.ServerAddress(id), Suffrage: raft.Voter})
 	}
 	return c
 }
@@ -157,7 +161,8 @@ func openStores(dir string, cfg *raft.Config) (*logStore, raft.SnapshotStore, er
 		return nil, nil, fmt.Errorf("the control folder %s is in use by another shortline", dir)
 	}
 	if err != nil {
-		return nil, nil, fmt.Errorf("open the control state in %s: %w; if it is damaged, empty the folder, and the voter gets everything from the others", dir, err)
+		return nil, nil, fmt.Errorf("open the control state in %s: %w; if it is damaged, empty the folder, "+
+			"and the voter gets everything from the others", dir, err)
 	}
 	snaps, err := raft.NewFileSnapshotStoreWithLogger(dir, 2, cfg.Logger)
 	if err != nil {
@@ -174,9 +179,10 @@ func (n *Node) open() (*life, error) {
 		return nil, err
 	}
 	l := &life{n: n, store: store, begun: n.cfg.Clock(), down: map[regions.ID]bool{}}
-	l.ledger = &ledger{clock: n.cfg.Clock, since: l.begun, renewed: map[string]time.Duration{}, changed: func(k kept, renewal bool) {
-		n.publish(View{State: k.State, Index: k.Index, Incarnation: k.Incarnation}, renewal)
-	}}
+	l.ledger = &ledger{clock: n.cfg.Clock, since: l.begun, renewed: map[string]time.Duration{},
+		changed: func(k kept, renewal bool) {
+			n.publish(View{State: k.State, Index: k.Index, Incarnation: k.Incarnation}, renewal)
+		}}
 	l.ledger.kept.Cluster = n.cfg.Cluster
 	l.wire = newWire(n, n.keeper.voter().Rejoining, cfg)
 	fail := func(err error) (*life, error) {
@@ -275,7 +281,8 @@ func newWire(n *Node, rejoining bool, cfg *raft.Config) *wire {
 	w := &wire{rpcs: make(chan raft.RPC), done: make(chan struct{})}
 	w.rejoining.Store(rejoining)
 	w.NetworkTransport = raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
-		Stream: &stream{n: n, done: w.done}, MaxPool: 3, MaxRPCsInFlight: onTheWay, Timeout: wireTimeout, Logger: cfg.Logger})
+		Stream: &stream{n: n, done: w.done}, MaxPool: 3, MaxRPCsInFlight: onTheWay, Timeout: wireTimeout,
+		Logger: cfg.Logger})
 	w.pump.Go(w.pass)
 	return w
 }
@@ -307,7 +314,9 @@ func (w *wire) pass() {
 func (w *wire) Consumer() <-chan raft.RPC { return w.rpcs }
 
 // RequestVote is part of raft.Transport.
-func (w *wire) RequestVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
+func (w *wire) RequestVote(
+	id raft.ServerID, target raft.ServerAddress, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse,
+) error {
 	if w.rejoining.Load() {
 		return errRejoining
 	}
@@ -315,7 +324,9 @@ func (w *wire) RequestVote(id raft.ServerID, target raft.ServerAddress, args *ra
 }
 
 // RequestPreVote is part of raft.WithPreVote.
-func (w *wire) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
+func (w *wire) RequestPreVote(
+	id raft.ServerID, target raft.ServerAddress, args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse,
+) error {
 	if w.rejoining.Load() {
 		return errRejoining
 	}
@@ -327,7 +338,9 @@ const callAgain = 100 * time.Millisecond
 
 // AppendEntries is part of raft.Transport. It tries until the other voter takes the entries, as long as this one leads in the term. Raft itself would
 // pause for up to 10 s after some failures, also once the other voter is back: if a third one died then, nothing could be agreed on.
-func (w *wire) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+func (w *wire) AppendEntries(
+	id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
+) error {
 	heartbeat := args.PrevLogEntry == 0 && len(args.Entries) == 0
 	for {
 		err := w.NetworkTransport.AppendEntries(id, target, args, resp)
@@ -346,7 +359,9 @@ func (w *wire) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *
 func (w *wire) leads(term uint64, other raft.ServerID) bool {
 	r := w.raft.Load()
 	return r == nil || r.State() == raft.Leader && r.CurrentTerm() == term &&
-		slices.ContainsFunc(r.GetConfiguration().Configuration().Servers, func(s raft.Server) bool { return s.ID == other })
+		slices.ContainsFunc(r.GetConfiguration().Configuration().Servers, func(s raft.Server) bool {
+			return s.ID == other
+		})
 }
 
 // AppendEntriesPipeline is part of raft.Transport.
@@ -367,7 +382,9 @@ type pipeline struct {
 }
 
 // AppendEntries is part of raft.AppendPipeline.
-func (p *pipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
+func (p *pipeline) AppendEntries(
+	args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
+) (raft.AppendFuture, error) {
 	defer time.AfterFunc(p.limit, func() { _ = p.Close() }).Stop()
 	return p.AppendPipeline.AppendEntries(args, resp)
 }

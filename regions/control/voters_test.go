@@ -26,7 +26,9 @@ func (w *world) untilVotes(id regions.ID, want bool) {
 				return false
 			}
 			f := l.raft.GetConfiguration()
-			if f.Error() != nil || want != slices.ContainsFunc(f.Configuration().Servers, func(s raft.Server) bool { return regions.ID(s.ID) == id && s.Suffrage == raft.Voter }) {
+			if f.Error() != nil || want != slices.ContainsFunc(f.Configuration().Servers, func(s raft.Server) bool {
+				return regions.ID(s.ID) == id && s.Suffrage == raft.Voter
+			}) {
 				return false
 			}
 		}

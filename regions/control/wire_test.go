@@ -75,12 +75,14 @@ func TestEntriesWaitForAVoterThatIsAway(t *testing.T) {
 	}()
 	addr := raft.ServerAddress(away.Addr().String())
 	w := &wire{NetworkTransport: transport(t, "127.0.0.1:0"), done: make(chan struct{})}
-	if err := w.AppendEntries("to", addr, &raft.AppendEntriesRequest{Term: 1}, new(raft.AppendEntriesResponse)); err == nil {
+	if err := w.AppendEntries("to", addr, &raft.AppendEntriesRequest{Term: 1},
+		new(raft.AppendEntriesResponse)); err == nil {
 		t.Error("a heartbeat to a voter that is away was answered")
 	}
 	taken := make(chan error, 1)
 	go func() {
-		taken <- w.AppendEntries("to", addr, &raft.AppendEntriesRequest{Term: 1, PrevLogEntry: 1}, new(raft.AppendEntriesResponse))
+		taken <- w.AppendEntries("to", addr, &raft.AppendEntriesRequest{Term: 1, PrevLogEntry: 1},
+			new(raft.AppendEntriesResponse))
 	}()
 	select {
 	case err := <-taken:

@@ -113,7 +113,8 @@ func clientSubnet(opt *dns.OPT) (p netip.Prefix, ok bool) {
 		if e.Family == 2 {
 			want = 16
 		}
-		if !valid || e.SourceScope != 0 || e.Family != 1 && e.Family != 2 || addr.BitLen() != want*8 || int(e.SourceNetmask) > addr.BitLen() {
+		if !valid || e.SourceScope != 0 || e.Family != 1 && e.Family != 2 || addr.BitLen() != want*8 ||
+			int(e.SourceNetmask) > addr.BitLen() {
 			return netip.Prefix{}, false
 		}
 		return netip.PrefixFrom(addr, int(e.SourceNetmask)).Masked(), true
@@ -245,8 +246,9 @@ func (s *Server) tellScope(res *dns.Msg, subnet netip.Prefix, scope int) {
 	if subnet.Addr().Is6() {
 		family = 2
 	}
-	opt.Option = append(opt.Option, &dns.EDNS0_SUBNET{Code: dns.EDNS0SUBNET, Family: family, SourceNetmask: uint8(subnet.Bits()),
-		SourceScope: uint8(scope), Address: subnet.Addr().AsSlice()})
+	opt.Option = append(opt.Option,
+		&dns.EDNS0_SUBNET{Code: dns.EDNS0SUBNET, Family: family, SourceNetmask: uint8(subnet.Bits()),
+			SourceScope: uint8(scope), Address: subnet.Addr().AsSlice()})
 }
 
 // reaches tells whether a node's address is of use to the resolver. Loopback would lead an outsider to itself.
@@ -343,7 +345,8 @@ func https(header dns.RR_Header, p *regions.Place, key uint64, from netip.Addr) 
 
 func (s *Server) soa(v *regions.View) *dns.SOA {
 	serial := max(v.At.Unix(), s.born.Unix())
-	return &dns.SOA{Hdr: dns.RR_Header{Name: s.zone, Rrtype: dns.TypeSOA, Class: dns.ClassINET, Ttl: s.ttl}, Ns: s.ns[0].name, Mbox: s.contact,
+	return &dns.SOA{Hdr: dns.RR_Header{Name: s.zone, Rrtype: dns.TypeSOA, Class: dns.ClassINET, Ttl: s.ttl},
+		Ns: s.ns[0].name, Mbox: s.contact,
 		Serial: uint32(serial), Refresh: 3600, Retry: 600, Expire: 86400, Minttl: s.ttl}
 }
 
@@ -361,7 +364,8 @@ func (s *Server) addNS(v *regions.View, header dns.RR_Header, from netip.Addr, r
 			addrs = placeAddrs(v.Place(v.Region), 0, from)
 		}
 		for _, kind := range []uint16{dns.TypeA, dns.TypeAAAA} {
-			glue := appendAddrs(nil, dns.RR_Header{Name: ns.name, Rrtype: kind, Class: dns.ClassINET, Ttl: s.ttl}, addrs)
+			glue := appendAddrs(nil, dns.RR_Header{Name: ns.name, Rrtype: kind, Class: dns.ClassINET, Ttl: s.ttl},
+				addrs)
 			at := len(res.Extra)
 			if opt := res.IsEdns0(); opt != nil { // that comes last
 				at--

@@ -91,9 +91,11 @@ func New(cfg Config) (*Server, error) {
 		cfg.Now = time.Now
 	}
 	cfg.Log = cmp.Or(cfg.Log, slog.New(slog.DiscardHandler))
-	s := &Server{cfg: cfg, zone: dns.CanonicalName(cfg.Zone), ttl: uint32(cfg.TTL / time.Second), born: cfg.Now(), limit: newLimiter(cfg.Rate),
+	s := &Server{cfg: cfg, zone: dns.CanonicalName(cfg.Zone), ttl: uint32(cfg.TTL / time.Second), born: cfg.Now(),
+		limit: newLimiter(cfg.Rate),
 		queries: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "shortline_dns_queries_total", Help: "DNS queries, by protocol and what became of them."}, []string{"proto", "result"})}
+			Name: "shortline_dns_queries_total", Help: "DNS queries, by protocol and what became of them."},
+			[]string{"proto", "result"})}
 	for _, proto := range []string{"udp", "tcp"} {
 		for _, result := range []string{"answered", "failed", "dropped", "refused"} {
 			s.queries.WithLabelValues(proto, result)
@@ -170,7 +172,8 @@ func (s *Server) configure() error {
 
 // hostname tells whether a name with the dot at the end has only letters, digits and hyphens.
 func hostname(name string) bool {
-	return len(name) > 1 && strings.Trim(name, "abcdefghijklmnopqrstuvwxyz0123456789-.") == "" && !strings.Contains(name, "..") && name[0] != '.'
+	return len(name) > 1 && strings.Trim(name, "abcdefghijklmnopqrstuvwxyz0123456789-.") == "" &&
+		!strings.Contains(name, "..") && name[0] != '.'
 }
 
 // Run serves until ctx ends, and returns nil.
@@ -326,7 +329,8 @@ func (s *Server) serveConn(c net.Conn) {
 		if b == nil {
 			return
 		}
-		if _, err := c.Write(append(binary.BigEndian.AppendUint16(make([]byte, 0, 2+len(b)), uint16(len(b))), b...)); err != nil {
+		if _, err := c.Write(append(binary.BigEndian.AppendUint16(make([]byte, 0, 2+len(b)), uint16(len(b))),
+			b...)); err != nil {
 			return
 		}
 	}

@@ -28,21 +28,32 @@ var cities = []struct {
 	name     string
 	lat, lng float64
 }{
-	{"New York", 40.71, -74.01}, {"Los Angeles", 34.05, -118.24}, {"Chicago", 41.88, -87.63}, {"Toronto", 43.65, -79.38}, {"Mexico City", 19.43, -99.13},
-	{"São Paulo", -23.55, -46.63}, {"Buenos Aires", -34.6, -58.38}, {"Lima", -12.05, -77.04}, {"Bogotá", 4.71, -74.07}, {"Santiago", -33.45, -70.67},
-	{"London", 51.51, -0.13}, {"Paris", 48.86, 2.35}, {"Berlin", 52.52, 13.41}, {"Madrid", 40.42, -3.7}, {"Rome", 41.9, 12.5},
-	{"Warsaw", 52.23, 21.01}, {"Stockholm", 59.33, 18.07}, {"Kyiv", 50.45, 30.52}, {"Istanbul", 41.01, 28.98}, {"Moscow", 55.76, 37.62},
-	{"Cairo", 30.04, 31.24}, {"Lagos", 6.52, 3.38}, {"Nairobi", -1.29, 36.82}, {"Johannesburg", -26.2, 28.05}, {"Casablanca", 33.57, -7.59},
-	{"Dubai", 25.2, 55.27}, {"Riyadh", 24.71, 46.68}, {"Tehran", 35.69, 51.39}, {"Karachi", 24.86, 67}, {"Mumbai", 19.08, 72.88},
-	{"Delhi", 28.61, 77.21}, {"Dhaka", 23.81, 90.41}, {"Bangkok", 13.76, 100.5}, {"Jakarta", -6.21, 106.85}, {"Manila", 14.6, 120.98},
-	{"Hanoi", 21.03, 105.85}, {"Hong Kong", 22.32, 114.17}, {"Shanghai", 31.23, 121.47}, {"Beijing", 39.9, 116.41}, {"Taipei", 25.03, 121.57},
-	{"Seoul", 37.57, 126.98}, {"Tokyo", 35.68, 139.65}, {"Sydney", -33.87, 151.21}, {"Perth", -31.95, 115.86}, {"Auckland", -36.85, 174.76},
-	{"Honolulu", 21.31, -157.86}, {"Anchorage", 61.22, -149.9}, {"Suva", -18.14, 178.44}, {"Reykjavík", 64.15, -21.94}, {"Ponta Delgada", 37.74, -25.67},
+	{"New York", 40.71, -74.01}, {"Los Angeles", 34.05, -118.24}, {"Chicago", 41.88, -87.63},
+	{"Toronto", 43.65, -79.38}, {"Mexico City", 19.43, -99.13},
+	{"São Paulo", -23.55, -46.63}, {"Buenos Aires", -34.6, -58.38}, {"Lima", -12.05, -77.04}, {"Bogotá", 4.71, -74.07},
+	{"Santiago", -33.45, -70.67},
+	{"London", 51.51, -0.13}, {"Paris", 48.86, 2.35}, {"Berlin", 52.52, 13.41}, {"Madrid", 40.42, -3.7},
+	{"Rome", 41.9, 12.5},
+	{"Warsaw", 52.23, 21.01}, {"Stockholm", 59.33, 18.07}, {"Kyiv", 50.45, 30.52}, {"Istanbul", 41.01, 28.98},
+	{"Moscow", 55.76, 37.62},
+	{"Cairo", 30.04, 31.24}, {"Lagos", 6.52, 3.38}, {"Nairobi", -1.29, 36.82}, {"Johannesburg", -26.2, 28.05},
+	{"Casablanca", 33.57, -7.59},
+	{"Dubai", 25.2, 55.27}, {"Riyadh", 24.71, 46.68}, {"Tehran", 35.69, 51.39}, {"Karachi", 24.86, 67},
+	{"Mumbai", 19.08, 72.88},
+	{"Delhi", 28.61, 77.21}, {"Dhaka", 23.81, 90.41}, {"Bangkok", 13.76, 100.5}, {"Jakarta", -6.21, 106.85},
+	{"Manila", 14.6, 120.98},
+	{"Hanoi", 21.03, 105.85}, {"Hong Kong", 22.32, 114.17}, {"Shanghai", 31.23, 121.47}, {"Beijing", 39.9, 116.41},
+	{"Taipei", 25.03, 121.57},
+	{"Seoul", 37.57, 126.98}, {"Tokyo", 35.68, 139.65}, {"Sydney", -33.87, 151.21}, {"Perth", -31.95, 115.86},
+	{"Auckland", -36.85, 174.76},
+	{"Honolulu", 21.31, -157.86}, {"Anchorage", 61.22, -149.9}, {"Suva", -18.14, 178.44}, {"Reykjavík", 64.15, -21.94},
+	{"Ponta Delgada", 37.74, -25.67},
 }
 
 func cityDatabase(t testing.TB) *geo.GeoIP {
 	t.Helper()
-	w, err := mmdbwriter.New(mmdbwriter.Options{DatabaseType: "Test-City", Description: map[string]string{"en": "test"}, RecordSize: 24, BuildEpoch: time.Now().Unix(), IncludeReservedNetworks: true})
+	w, err := mmdbwriter.New(mmdbwriter.Options{DatabaseType: "Test-City", Description: map[string]string{"en": "test"},
+		RecordSize: 24, BuildEpoch: time.Now().Unix(), IncludeReservedNetworks: true})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -52,7 +63,10 @@ func cityDatabase(t testing.TB) *geo.GeoIP {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if err := w.Insert(n, mmdbtype.Map{"location": mmdbtype.Map{"latitude": mmdbtype.Float64(c.lat), "longitude": mmdbtype.Float64(c.lng)}}); err != nil {
+			if err := w.Insert(n,
+				mmdbtype.Map{"location": mmdbtype.Map{
+					"latitude": mmdbtype.Float64(c.lat), "longitude": mmdbtype.Float64(c.lng),
+				}}); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -93,8 +107,12 @@ func nodesOf(change func(*regions.Node)) []regions.Node {
 	var nodes []regions.Node
 	for id, p := range world {
 		for i := range 2 {
-			n := regions.Node{NodeStatus: regions.NodeStatus{Name: fmt.Sprintf("%s/%d", id, i), Region: id, Point: p, Health: regions.Healthy, API: "https://" + string(id) + ".example",
-				Addrs: []netip.Addr{addrOf(id, i), netip.MustParseAddr(fmt.Sprintf("2001:db8:ffff::%s:%d", addrOf(id, i).String()[8:], i))}}, Alive: true}
+			n := regions.Node{NodeStatus: regions.NodeStatus{Name: fmt.Sprintf("%s/%d", id, i), Region: id, Point: p,
+				Health: regions.Healthy, API: "https://" + string(id) + ".example",
+				Addrs: []netip.Addr{
+					addrOf(id, i),
+					netip.MustParseAddr(fmt.Sprintf("2001:db8:ffff::%s:%d", addrOf(id, i).String()[8:], i)),
+				}}, Alive: true}
 			if change != nil {
 				change(&n)
 			}
@@ -118,7 +136,8 @@ func newRig(t testing.TB, change func(*Config)) *rig {
 	t.Helper()
 	r := new(rig)
 	r.set(nil, nil)
-	cfg := Config{Listen: "127.0.0.1:0", Zone: "Stores.Example.org", View: r.view.Load, GeoIP: cityDatabase(t).Find, Point: world["eu-west"], CAA: []string{"letsencrypt.org"}, Rate: -1,
+	cfg := Config{Listen: "127.0.0.1:0", Zone: "Stores.Example.org", View: r.view.Load, GeoIP: cityDatabase(t).Find,
+		Point: world["eu-west"], CAA: []string{"letsencrypt.org"}, Rate: -1,
 		Nameservers: []string{"ns1.stores.example.org=192.0.2.250+2001:db8::250", "ns.elsewhere.example"}}
 	if change != nil {
 		change(&cfg)
@@ -163,7 +182,10 @@ func withSubnet(m *dns.Msg, cidr string) *dns.Msg {
 		family = 2
 	}
 	m.SetEdns0(1232, false)
-	m.IsEdns0().Option = append(m.IsEdns0().Option, &dns.EDNS0_SUBNET{Code: dns.EDNS0SUBNET, Family: family, SourceNetmask: uint8(p.Bits()), Address: p.Addr().AsSlice()})
+	m.IsEdns0().
+		Option = append(m.IsEdns0().Option, &dns.EDNS0_SUBNET{
+		Code: dns.EDNS0SUBNET, Family: family, SourceNetmask: uint8(p.Bits()), Address: p.Addr().AsSlice(),
+	})
 	return m
 }
 
@@ -210,11 +232,13 @@ func TestFiftyCities(t *testing.T) {
 				t.Errorf("%s from %s gets %s, want %s", c.name, cidr, got, want)
 			}
 			e := res.IsEdns0().Option[0].(*dns.EDNS0_SUBNET)
-			if int(e.SourceScope) != netip.MustParsePrefix(cidr).Bits() || !res.Authoritative || len(res.Answer) != 2 || res.Answer[0].Header().Ttl != 30 {
+			if int(e.SourceScope) != netip.MustParsePrefix(cidr).Bits() || !res.Authoritative || len(res.Answer) != 2 ||
+				res.Answer[0].Header().Ttl != 30 {
 				t.Errorf("%s: %v", c.name, res)
 			}
 		}
-		if got := regionOf(t, r.ask(t, question("stores.example.org.", dns.TypeA), fmt.Sprintf("20.%d.0.7", i), false)); got != nearest(c.lat, c.lng, "") {
+		if got := regionOf(t, r.ask(t, question("stores.example.org.", dns.TypeA), fmt.Sprintf("20.%d.0.7", i),
+			false)); got != nearest(c.lat, c.lng, "") {
 			t.Errorf("%s by the resolver's address gets %s", c.name, got)
 		}
 	}
@@ -238,7 +262,8 @@ func TestFiftyCities(t *testing.T) {
 		t.Errorf("when all are ill London gets %s", got)
 	}
 	r.set(nil, func(n *regions.Node) { n.Alive = n.Name != "eu-west/0" })
-	if res := r.ask(t, london, "198.51.100.1", false); len(res.Answer) != 1 || res.Answer[0].(*dns.A).A.String() != addrOf("eu-west", 1).String() {
+	if res := r.ask(t, london, "198.51.100.1", false); len(res.Answer) != 1 ||
+		res.Answer[0].(*dns.A).A.String() != addrOf("eu-west", 1).String() {
 		t.Errorf("with one node dead: %v", res)
 	}
 	r.set(nil, func(n *regions.Node) { n.Addrs = []netip.Addr{addrOf(n.Region, 0)} })
@@ -296,7 +321,8 @@ func TestAnswers(t *testing.T) {
 			}
 			text = strings.ReplaceAll(text, "\t", " ")
 			if res.Rcode != tt.rcode || len(res.Answer) != tt.count || !strings.Contains(text, tt.want) {
-				t.Errorf("%s %s: %s, %d answers\n%s", tt.name, dns.TypeToString[tt.kind], dns.RcodeToString[res.Rcode], len(res.Answer), text)
+				t.Errorf("%s %s: %s, %d answers\n%s", tt.name, dns.TypeToString[tt.kind], dns.RcodeToString[res.Rcode],
+					len(res.Answer), text)
 			}
 			negative := tt.rcode == dns.RcodeNameError || tt.rcode == 0 && tt.count == 0
 			if soa := len(res.Ns) == 1 && res.Ns[0].Header().Rrtype == dns.TypeSOA; soa != negative {
@@ -344,8 +370,11 @@ func TestHostileQueries(t *testing.T) {
 		m     *dns.Msg
 		rcode int
 	}{
-		"chaos": {chaos, dns.RcodeRefused}, "class any": {class, dns.RcodeRefused}, "class unknown": {unknown, dns.RcodeRefused}, "update": {update, dns.RcodeNotImplemented}, "notify": {notify, dns.RcodeNotImplemented},
-		"two questions": {two, dns.RcodeFormatError}, "no question": {&dns.Msg{}, dns.RcodeFormatError}, "EDNS version": {version, dns.RcodeBadVers}, "scope in a query": {scope, dns.RcodeFormatError},
+		"chaos": {chaos, dns.RcodeRefused}, "class any": {class, dns.RcodeRefused},
+		"class unknown": {unknown, dns.RcodeRefused}, "update": {update, dns.RcodeNotImplemented},
+		"notify":        {notify, dns.RcodeNotImplemented},
+		"two questions": {two, dns.RcodeFormatError}, "no question": {&dns.Msg{}, dns.RcodeFormatError},
+		"EDNS version": {version, dns.RcodeBadVers}, "scope in a query": {scope, dns.RcodeFormatError},
 	} {
 		if res := r.ask(t, tt.m, "198.51.100.1", false); res == nil || res.Rcode != tt.rcode || len(res.Answer) > 0 {
 			t.Errorf("%s: %v", name, res)
@@ -366,9 +395,12 @@ func TestHostileQueries(t *testing.T) {
 		t.Fatal(err)
 	}
 	loop := append(whole[:12:12], 0xc0, 12, 0, 1, 0, 1) // the name says that it goes on where it begins
-	for name, junk := range map[string][]byte{"cut in the name": whole[:20], "cut behind it": whole[:len(whole)-3], "a name without an end": loop} {
+	for name, junk := range map[string][]byte{
+		"cut in the name": whole[:20], "cut behind it": whole[:len(whole)-3], "a name without an end": loop,
+	} {
 		res := new(dns.Msg)
-		if err := res.Unpack(r.handle(junk, netip.MustParseAddr("198.51.100.1"), false, false, nil)); err != nil || res.Rcode != dns.RcodeFormatError || res.Id != uint16(whole[0])<<8|uint16(whole[1]) {
+		if err := res.Unpack(r.handle(junk, netip.MustParseAddr("198.51.100.1"), false, false, nil)); err != nil ||
+			res.Rcode != dns.RcodeFormatError || res.Id != uint16(whole[0])<<8|uint16(whole[1]) {
 			t.Errorf("%s: %v, %v", name, err, res)
 		}
 	}
@@ -434,7 +466,8 @@ func TestOverTheNetwork(t *testing.T) {
 		_, port, _ := net.SplitHostPort(l.Addr().String())
 		for _, network := range []string{"udp", "tcp"} {
 			c := dns.Client{Net: network, Timeout: 10 * time.Second}
-			res, _, err := c.Exchange(withSubnet(question("stores.example.org.", dns.TypeA), "20.41.0.0/24"), "127.0.0.1:"+port)
+			res, _, err := c.Exchange(withSubnet(question("stores.example.org.", dns.TypeA), "20.41.0.0/24"),
+				"127.0.0.1:"+port)
 			if err != nil || regionOf(t, res) != "ap-northeast" {
 				t.Errorf("%s %s: %v, %v", listen, network, res, err)
 			}
@@ -460,22 +493,35 @@ func TestOverTheNetwork(t *testing.T) {
 }
 
 func TestConfigFaults(t *testing.T) {
-	_, err := New(Config{Listen: "x", Zone: "bad_zone..", TTL: 2 * time.Hour, Nameservers: []string{"n s", "ns1.bad", "ns.example.org=1.2.3.4", "ns=x"}, Contact: "nobody", CAA: []string{"a b"}})
-	for _, want := range []string{"zone", "address", "View", "kept", "n s", `address "x"`, "outside", "contact", "certificate"} {
+	_, err := New(Config{
+		Listen: "x", Zone: "bad_zone..", TTL: 2 * time.Hour,
+		Nameservers: []string{"n s", "ns1.bad", "ns.example.org=1.2.3.4", "ns=x"}, Contact: "nobody",
+		CAA: []string{"a b"},
+	})
+	for _, want := range []string{
+		"zone", "address", "View", "kept", "n s", `address "x"`, "outside", "contact", "certificate",
+	} {
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q is not in %v", want, err)
 		}
 	}
 	view := func() *regions.View { return nil }
-	for _, ns := range []string{"ns1.stores.example.org", "stores.example.org=192.0.2.1", "a.b.stores.example.org=192.0.2.1"} {
-		if _, err := New(Config{Listen: ":0", Zone: "stores.example.org", View: view, Nameservers: []string{ns}}); err == nil {
+	for _, ns := range []string{
+		"ns1.stores.example.org", "stores.example.org=192.0.2.1", "a.b.stores.example.org=192.0.2.1",
+	} {
+		if _, err := New(Config{
+			Listen: ":0", Zone: "stores.example.org", View: view, Nameservers: []string{ns},
+		}); err == nil {
 			t.Errorf("the name server %s is accepted", ns)
 		}
 	}
 }
 
 func FuzzPacket(f *testing.F) {
-	for _, m := range []*dns.Msg{question("stores.example.org.", dns.TypeA), withSubnet(question("us-west.stores.example.org.", dns.TypeHTTPS), "20.1.0.0/24"), question("x.org.", dns.TypeANY)} {
+	for _, m := range []*dns.Msg{
+		question("stores.example.org.", dns.TypeA), withSubnet(question("us-west.stores.example.org.", dns.TypeHTTPS),
+			"20.1.0.0/24"), question("x.org.", dns.TypeANY),
+	} {
 		b, err := m.Pack()
 		if err != nil {
 			f.Fatal(err)

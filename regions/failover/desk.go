@@ -33,7 +33,10 @@ type Desk struct {
 }
 
 // NewDesk makes a Desk. controller is nil at a node that is no voter.
-func NewDesk(controller *Controller, control interface{ State() regions.State }, leader func() (addr, name string, ok bool), client *peer.Client) *Desk {
+func NewDesk(
+	controller *Controller, control interface{ State() regions.State }, leader func() (addr, name string, ok bool),
+	client *peer.Client,
+) *Desk {
 	return &Desk{controller: controller, control: control, leader: leader, client: client, leaderless: 4 * time.Second}
 }
 
@@ -49,9 +52,10 @@ func (d *Desk) Handlers(v *peer.Verifier) map[string]http.Handler {
 		explainPath: peer.Handle(v, func(_ context.Context, id regions.ID) (reply[regions.Explanation], error) {
 			return replied(d.controller.Explain(id))
 		}),
-		settingsPath: peer.Handle(v, func(ctx context.Context, in regions.SettingsChange) (reply[regions.SettingsAnswer], error) {
-			return replied(d.controller.Settings(ctx, in))
-		}),
+		settingsPath: peer.Handle(v,
+			func(ctx context.Context, in regions.SettingsChange) (reply[regions.SettingsAnswer], error) {
+				return replied(d.controller.Settings(ctx, in))
+			}),
 	}
 }
 
@@ -114,7 +118,8 @@ func (d *Desk) Do(ctx context.Context, v regions.Verb) (out regions.Outcome, err
 			out, err = pass[regions.Verb, regions.Outcome](ctx, d, verbPath, v)
 		}
 		var why *regions.RefusedError // then nothing was done
-		if !errors.As(err, &why) || why.Rule != regions.RuleNoLeader || time.Now().After(end) || !sleep(ctx, 100*time.Millisecond) {
+		if !errors.As(err, &why) || why.Rule != regions.RuleNoLeader || time.Now().After(end) ||
+			!sleep(ctx, 100*time.Millisecond) {
 			return out, err
 		}
 	}
@@ -131,7 +136,8 @@ func (d *Desk) Cluster(ctx context.Context) (regions.Cluster, error) {
 	}
 	state := d.control.State()
 	if state.ClusterID == "" {
-		return out, noLeader("the control plane has not been set up yet, or this node has not heard of it: " + err.Error())
+		return out,
+			noLeader("the control plane has not been set up yet, or this node has not heard of it: " + err.Error())
 	}
 	_, leader, _ := d.leader()
 	return regions.Situation{State: state}.Cluster(regions.Policy{}, leader, time.Now().UTC()), nil

@@ -131,7 +131,8 @@ func New(cfg Config, deps Deps) (*Controller, error) {
 	}
 	deps.Metrics = cmp.Or[prometheus.Registerer](deps.Metrics, prometheus.NewRegistry())
 	c := &Controller{cfg: cfg, deps: deps, log: deps.Log, born: time.Now(), kick: make(chan struct{}, 1),
-		asking: map[regions.ID]bool{}, calling: map[regions.ID]bool{}, out: map[regions.ID]time.Time{}, retry: map[regions.ID]time.Time{}}
+		asking: map[regions.ID]bool{}, calling: map[regions.ID]bool{}, out: map[regions.ID]time.Time{},
+		retry: map[regions.ID]time.Time{}}
 	c.met = newMetrics(deps.Metrics, c)
 	return c, nil
 }
@@ -236,7 +237,8 @@ func (c *Controller) turn(ctx context.Context) bool {
 	case errors.Is(err, errNotYet):
 		return false
 	case err != nil && limited.Err() == nil:
-		c.log.Info("an action did not succeed and is tried again", "action", a.Do, "region", a.Region, "epoch", sit.State.Epoch, "err", err)
+		c.log.Info("an action did not succeed and is tried again", "action", a.Do, "region", a.Region,
+			"epoch", sit.State.Epoch, "err", err)
 		c.met.failures.Inc()
 		return false
 	}
@@ -257,7 +259,8 @@ func (c *Controller) say(a regions.Action) {
 	}
 	c.said = text
 	for _, why := range a.Blocked {
-		c.log.Warn("what should be done about the primary is barred", "rule", why.Rule, "detail", why.Detail, "evidence", a.Evidence)
+		c.log.Warn("what should be done about the primary is barred", "rule", why.Rule, "detail", why.Detail,
+			"evidence", a.Evidence)
 	}
 }
 
@@ -277,7 +280,8 @@ func (c *Controller) act(ctx context.Context, s regions.Situation, a regions.Act
 	case regions.CallOff:
 		return c.propose(ctx, regions.Command{Why: a.Why, Abort: &regions.Abort{Epoch: s.State.Operation.Epoch}})
 	case regions.Reopened:
-		return c.propose(ctx, regions.Command{Why: a.Why, Reopen: &regions.Reopen{Epoch: s.State.Operation.Epoch, Evidence: a.Evidence}})
+		return c.propose(ctx,
+			regions.Command{Why: a.Why, Reopen: &regions.Reopen{Epoch: s.State.Operation.Epoch, Evidence: a.Evidence}})
 	}
 	return c.tend(ctx, s, a)
 }
@@ -356,7 +360,10 @@ func (c *Controller) commander(id regions.ID) (regions.Database, regions.Order, 
 }
 
 // command gives one command to a region's database, with its deadline, and takes the answer for a look at it.
-func (c *Controller) command(ctx context.Context, id regions.ID, what string, do func(context.Context, regions.Database, regions.Order) (regions.DatabaseStatus, error)) (regions.DatabaseStatus, error) {
+func (c *Controller) command(
+	ctx context.Context, id regions.ID, what string,
+	do func(context.Context, regions.Database, regions.Order) (regions.DatabaseStatus, error),
+) (regions.DatabaseStatus, error) {
 	db, order, err := c.commander(id)
 	if err != nil {
 		return regions.DatabaseStatus{}, err

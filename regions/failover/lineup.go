@@ -37,13 +37,16 @@ func (c *Controller) lineUpAhead(ctx context.Context, in *regions.Intent) {
 }
 
 // lineUp has standbys line up behind another one, and returns the status of those that do.
-func (c *Controller) lineUp(ctx context.Context, ids []regions.ID, behind regions.ID) map[regions.ID]regions.DatabaseStatus {
-	return c.commandAll(ctx, ids, "line up behind "+string(behind), func(ctx context.Context, db regions.Database, o regions.Order) (regions.DatabaseStatus, error) {
-		if in, ok := db.(regions.Introducer); ok {
-			return in.LineUp(ctx, o, behind)
-		}
-		return regions.DatabaseStatus{}, errors.ErrUnsupported
-	})
+func (c *Controller) lineUp(
+	ctx context.Context, ids []regions.ID, behind regions.ID,
+) map[regions.ID]regions.DatabaseStatus {
+	return c.commandAll(ctx, ids, "line up behind "+string(behind),
+		func(ctx context.Context, db regions.Database, o regions.Order) (regions.DatabaseStatus, error) {
+			if in, ok := db.(regions.Introducer); ok {
+				return in.LineUp(ctx, o, behind)
+			}
+			return regions.DatabaseStatus{}, errors.ErrUnsupported
+		})
 }
 
 // setLining says whether standbys are lining up for a switchover. It returns false where that was so already.

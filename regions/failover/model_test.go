@@ -133,7 +133,8 @@ func once(id regions.ID, role regions.Role, do func(*world)) func(*world) {
 var bothSick = both(region("b", sicken), region("c", sicken), region("a", die))
 
 // rebuildB has a standby copied anew, and the primary region die before the copy is there.
-var rebuildB = both(ask(regions.Verb{Verb: regions.VerbRebuild, Region: "b", By: "operator"}), once("b", regions.RoleRejoin, region("a", die)))
+var rebuildB = both(ask(regions.Verb{Verb: regions.VerbRebuild, Region: "b", By: "operator"}),
+	once("b", regions.RoleRejoin, region("a", die)))
 
 // failoverTo is the way of an operator who has paused the automation and comes some time after the primary region died.
 func failoverTo(id regions.ID) func(*world) {
@@ -142,36 +143,58 @@ func failoverTo(id regions.ID) func(*world) {
 }
 
 // primaryPutBack is a primary that has forgotten the newest writes, and that answers.
-var primaryPutBack = fault{name: "the primary is put back to an older copy", begin: both(func(w *world) { w.rest(12 * time.Second) }, region("a", putBack))}
+var primaryPutBack = fault{name: "the primary is put back to an older copy",
+	begin: both(func(w *world) { w.rest(12 * time.Second) }, region("a", putBack))}
 
 var faults = []fault{
 	{name: "the primary region dies", begin: region("a", die), mend: region("a", revive), mendIn: 15 * time.Second},
 	{name: "the primary region dies for good", begin: region("a", die)},
-	{name: "the primary region is frozen", begin: region("a", freeze), mend: region("a", thaw), mendIn: 8 * time.Second},
-	{name: "the primary region is frozen for a moment", begin: region("a", freeze), mend: region("a", thaw), mendIn: 2800 * time.Millisecond},
-	{name: "the primary region is cut off", begin: region("a", isolate), mend: region("a", heal), mendIn: 10 * time.Second},
-	{name: "the primary's database dies, its nodes live", begin: region("a", dbDies), mend: region("a", revive), mendIn: 12 * time.Second},
-	{name: "the control link of the primary is cut, its standbys stream", begin: region("a", func(w *world, id regions.ID) {
-		// Only what goes to the leader and the nodes is cut: replicate asks for the link between databases, so it stays for c.
-		w.cut["a>"+string(w.leader)] = true
-	}), mend: region("a", heal), mendIn: 10 * time.Second},
+	{name: "the primary region is frozen", begin: region("a", freeze), mend: region("a", thaw),
+		mendIn: 8 * time.Second},
+	{name: "the primary region is frozen for a moment", begin: region("a", freeze), mend: region("a", thaw),
+		mendIn: 2800 * time.Millisecond},
+	{name: "the primary region is cut off", begin: region("a", isolate), mend: region("a", heal),
+		mendIn: 10 * time.Second},
+	{name: "the primary's database dies, its nodes live", begin: region("a", dbDies), mend: region("a", revive),
+		mendIn: 12 * time.Second},
+	{name: "the control link of the primary is cut, its standbys stream",
+		begin: region("a", func(w *world, id regions.ID) {
+			// Only what goes to the leader and the nodes is cut: replicate asks for the link between databases, so it stays for c.
+			w.cut["a>"+string(w.leader)] = true
+		}), mend: region("a", heal), mendIn: 10 * time.Second},
 	primaryPutBack,
-	{name: "a standby dies", begin: region("c", die), mend: region("c", revive), mendIn: 20 * time.Second, primary: "a"},
-	{name: "a standby dies, then the primary", begin: both(region("c", die), later(14*time.Second, region("a", die))), mend: both(region("a", revive), region("c", revive)), mendIn: 40 * time.Second},
+	{name: "a standby dies", begin: region("c", die), mend: region("c", revive),
+		mendIn: 20 * time.Second, primary: "a"},
+	{name: "a standby dies, then the primary", begin: both(region("c", die), later(14*time.Second, region("a", die))),
+		mend: both(region("a", revive), region("c", revive)), mendIn: 40 * time.Second},
 	{name: "a switchover", begin: ask(switchToB), primary: "b"},
-	{name: "the source dies in a switchover", begin: both(ask(switchToB), later(150*time.Millisecond, region("a", die))), mend: region("a", revive), mendIn: 20 * time.Second},
-	{name: "the target dies in a switchover", begin: both(ask(switchToB), later(420*time.Millisecond, region("b", die))), mend: region("b", revive), mendIn: 20 * time.Second},
-	{name: "the target is frozen in a failover", begin: both(region("a", die), later(2600*time.Millisecond, region("c", freeze))), mend: both(region("c", thaw), region("a", revive)), mendIn: 30 * time.Second},
+	{name: "the source dies in a switchover",
+		begin: both(ask(switchToB), later(150*time.Millisecond, region("a", die))), mend: region("a", revive),
+		mendIn: 20 * time.Second},
+	{name: "the target dies in a switchover",
+		begin: both(ask(switchToB), later(420*time.Millisecond, region("b", die))), mend: region("b", revive),
+		mendIn: 20 * time.Second},
+	{name: "the target is frozen in a failover",
+		begin: both(region("a", die), later(2600*time.Millisecond, region("c", freeze))),
+		mend:  both(region("c", thaw), region("a", revive)), mendIn: 30 * time.Second},
 	{name: "the primary region dies, and the standby that is left answers and does not follow", begin: bothSick,
-		mend: both(region("a", revive), later(30*time.Second, both(region("b", cure), region("c", cure)))), mendIn: 8 * time.Second},
-	{name: "an operator names the region that has less", cfg: worldConfig{slow: slowC}, begin: failoverTo("c"), mend: region("a", revive), mendIn: 20 * time.Second, primary: "c"},
-	{name: "an operator names the region that the other lines up behind", begin: failoverTo("b"), mend: region("a", revive), mendIn: 20 * time.Second, primary: "b"},
-	{name: "a standby is copied anew, and the primary region dies", begin: rebuildB, mend: region("a", revive), mendIn: 20 * time.Second, primary: "c"},
+		mend:   both(region("a", revive), later(30*time.Second, both(region("b", cure), region("c", cure)))),
+		mendIn: 8 * time.Second},
+	{name: "an operator names the region that has less", cfg: worldConfig{slow: slowC}, begin: failoverTo("c"),
+		mend: region("a", revive), mendIn: 20 * time.Second, primary: "c"},
+	{name: "an operator names the region that the other lines up behind", begin: failoverTo("b"),
+		mend: region("a", revive), mendIn: 20 * time.Second, primary: "b"},
+	{name: "a standby is copied anew, and the primary region dies", begin: rebuildB, mend: region("a", revive),
+		mendIn: 20 * time.Second, primary: "c"},
 	{name: "the leader of the control plane stands still", begin: leaderStands, primary: "a"},
-	{name: "the primary region dies, standbys do not line up", cfg: worldConfig{apart: true}, begin: region("a", die), mend: region("a", revive), mendIn: 15 * time.Second},
+	{name: "the primary region dies, standbys do not line up", cfg: worldConfig{apart: true}, begin: region("a", die),
+		mend: region("a", revive), mendIn: 15 * time.Second},
 	{name: "a switchover, standbys do not line up", cfg: worldConfig{apart: true}, begin: ask(switchToB), primary: "b"},
-	{name: "two regions and a witness, the primary dies", cfg: worldConfig{regions: []regions.ID{"a", "b"}, witness: true}, begin: region("a", die), mend: region("a", revive), mendIn: 15 * time.Second, primary: "b"},
-	{name: "two regions and a witness, a switchover", cfg: worldConfig{regions: []regions.ID{"a", "b"}, witness: true}, begin: ask(switchToB), primary: "b"},
+	{name: "two regions and a witness, the primary dies",
+		cfg: worldConfig{regions: []regions.ID{"a", "b"}, witness: true}, begin: region("a", die),
+		mend: region("a", revive), mendIn: 15 * time.Second, primary: "b"},
+	{name: "two regions and a witness, a switchover", cfg: worldConfig{regions: []regions.ID{"a", "b"}, witness: true},
+		begin: ask(switchToB), primary: "b"},
 }
 
 // result is what became of a run.
@@ -228,8 +251,10 @@ func (w *world) settled(limit, still time.Duration) bool {
 	for waited := time.Duration(0); waited < limit; waited += 100 * time.Millisecond {
 		w.rest(100 * time.Millisecond)
 		w.mu.Lock()
-		ok := len(w.acks) > 0 && time.Since(w.acks[len(w.acks)-1].acked) < 500*time.Millisecond && w.state.Operation == nil &&
-			w.acks[len(w.acks)-1].epoch == w.state.PrimaryEpoch && (w.state.Durability.Mode == regions.Quorum || w.onlyOneLocked()) && slices.Equal(w.state.Names, w.state.Sync)
+		ok := len(w.acks) > 0 && time.Since(w.acks[len(w.acks)-1].acked) < 500*time.Millisecond &&
+			w.state.Operation == nil &&
+			w.acks[len(w.acks)-1].epoch == w.state.PrimaryEpoch && (w.state.Durability.Mode == regions.Quorum ||
+			w.onlyOneLocked()) && slices.Equal(w.state.Names, w.state.Sync)
 		for _, s := range w.still { // who stands still is yet to go on
 			ok = ok && time.Since(s.until) > outdated
 		}
@@ -275,7 +300,8 @@ func (w *world) judgeLocked() []string {
 		}
 		for epoch, at := range first {
 			if epoch > a.epoch && a.begun.After(at) {
-				all = append(all, fmt.Sprintf("a write of epoch %d was begun after one of epoch %d was acknowledged", a.epoch, epoch))
+				all = append(all, fmt.Sprintf("a write of epoch %d was begun after one of epoch %d was acknowledged",
+					a.epoch, epoch))
 			}
 		}
 	}
@@ -294,16 +320,21 @@ func TestControllerDiesAnywhere(t *testing.T) {
 			t.Parallel()
 			base := play(t, f, 0, false, controllerDies)
 			report(t, f.name, base)
-			t.Logf("%d calls, longest pause %v, primary %s in epoch %d", base.calls, base.pause, base.state.Primary, base.state.PrimaryEpoch)
+			t.Logf("%d calls, longest pause %v, primary %s in epoch %d",
+				base.calls, base.pause, base.state.Primary, base.state.PrimaryEpoch)
 			for kill := 1; kill <= base.calls; kill++ {
 				for _, who := range []victim{controllerDies, regionDies, calleeDies, controllerStands} {
 					for _, after := range []bool{false, true} {
-						every := map[victim]int{controllerDies: 1, regionDies: 2, calleeDies: 2, controllerStands: 6}[who]
-						if (who != controllerDies && after || kill%every != 0) && os.Getenv("SHORTLINE_TEST_LONG") != "1" {
+						every := map[victim]int{
+							controllerDies: 1, regionDies: 2, calleeDies: 2, controllerStands: 6,
+						}[who]
+						if (who != controllerDies && after || kill%every != 0) &&
+							os.Getenv("SHORTLINE_TEST_LONG") != "1" {
 							continue // a part of them does for everyday
 						}
 						if !t.Failed() {
-							report(t, fmt.Sprintf("%s, call %d, after: %v, victim %d", f.name, kill, after, who), play(t, f, kill, after, who))
+							report(t, fmt.Sprintf("%s, call %d, after: %v, victim %d", f.name, kill, after, who),
+								play(t, f, kill, after, who))
 						}
 					}
 				}
@@ -315,7 +346,8 @@ func TestControllerDiesAnywhere(t *testing.T) {
 func report(t *testing.T, name string, r result) {
 	t.Helper()
 	if len(r.faults) > 0 {
-		t.Errorf("%s: %s\n%s\noperation %+v\nsync %v names %v %+v primary %s", name, strings.Join(r.faults, "; "), strings.Join(r.trace, "\n"), r.state.Operation,
+		t.Errorf("%s: %s\n%s\noperation %+v\nsync %v names %v %+v primary %s",
+			name, strings.Join(r.faults, "; "), strings.Join(r.trace, "\n"), r.state.Operation,
 			r.state.Sync, r.state.Names, r.state.Durability, r.state.Primary)
 	}
 }
@@ -328,12 +360,23 @@ var hard = map[string]fault{
 	"killed": {begin: region("a", die), mend: region("a", revive), mendIn: 15 * time.Second},
 	// The control plane is cut off from the primary's nodes, its standbys are not.
 	// Standbys that line up confirm nothing to the old primary, which is a fence of its own.
-	"control cut":   {cfg: worldConfig{promote: 300 * time.Millisecond, apart: true}, begin: func(w *world) { w.mu.Lock(); defer w.mu.Unlock(); w.deaf["a"] = true }, mend: func(w *world) { w.mu.Lock(); defer w.mu.Unlock(); w.deaf["a"] = false }, mendIn: 12 * time.Second},
-	"target dies":   {cfg: worldConfig{slow: slowC, apart: true}, begin: both(region("a", die), later(6*time.Second, region("a", func(w *world, id regions.ID) { w.alive[id] = true }))), mend: region("a", revive), mendIn: 30 * time.Second},
+	"control cut": {cfg: worldConfig{promote: 300 * time.Millisecond, apart: true}, begin: func(w *world) {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		w.deaf["a"] = true
+	}, mend: func(w *world) { w.mu.Lock(); defer w.mu.Unlock(); w.deaf["a"] = false }, mendIn: 12 * time.Second},
+	"target dies": {cfg: worldConfig{slow: slowC, apart: true},
+		begin: both(region("a", die),
+			later(6*time.Second, region("a", func(w *world, id regions.ID) { w.alive[id] = true }))),
+		mend: region("a", revive), mendIn: 30 * time.Second},
 	"leader stands": {begin: leaderStands, primary: "a"},
 	// The third region's database never hears of the new primary, which dies; it comes back, and so does a majority of voters.
-	"two lineages": {cfg: worldConfig{slow: slowC, apart: true}, begin: both(region("a", die), once("b", regions.RolePrimary, region("c", dbDies)), later(8*time.Second, both(ask(regions.Verb{Verb: regions.VerbAck, By: "operator"}),
-		region("c", revive), region("b", die), region("a", func(w *world, id regions.ID) { w.alive[id] = true })))),
+	"two lineages": {cfg: worldConfig{slow: slowC, apart: true},
+		begin: both(region("a", die), once("b", regions.RolePrimary, region("c", dbDies)),
+			later(8*time.Second, both(ask(regions.Verb{Verb: regions.VerbAck, By: "operator"}),
+				region("c", revive), region("b", die), region("a", func(w *world, id regions.ID) {
+					w.alive[id] = true
+				})))),
 		mend: both(region("b", revive), region("a", revive)), mendIn: 40 * time.Second},
 }
 
@@ -351,14 +394,21 @@ func TestMutants(t *testing.T) {
 			c.async = true
 			c.slow = map[regions.ID]time.Duration{"b": 100 * time.Millisecond, "c": 100 * time.Millisecond}
 		}, "lost"},
-		{"both fences off", "control cut", "promote", controllerDies, func(c *worldConfig) { c.noGate = true; c.noDetach = true }, "lost"},
-		{"the target changes on resume", "target dies", agreed, regionDies, func(c *worldConfig) { c.rechoose = true; c.dateless = true }, "lost"},
-		{"positions of two lineages are compared", "two lineages", "", controllerDies, func(c *worldConfig) { c.noLineage = true }, "lost"},
-		{"an old leader's decision is taken over", "leader stands", "", controllerDies, func(c *worldConfig) { c.forwards = true }, "is primary, not a"},
+		{"both fences off", "control cut", "promote", controllerDies,
+			func(c *worldConfig) { c.noGate = true; c.noDetach = true }, "lost"},
+		{"the target changes on resume", "target dies", agreed, regionDies,
+			func(c *worldConfig) { c.rechoose = true; c.dateless = true }, "lost"},
+		{"positions of two lineages are compared", "two lineages", "", controllerDies,
+			func(c *worldConfig) { c.noLineage = true }, "lost"},
+		{"an old leader's decision is taken over", "leader stands", "", controllerDies,
+			func(c *worldConfig) { c.forwards = true }, "is primary, not a"},
 		// Either fence alone holds.
-		{"the lease's fence off", "control cut", "promote", controllerDies, func(c *worldConfig) { c.noGate = true }, ""},
-		{"the database's fence off", "control cut", "promote", controllerDies, func(c *worldConfig) { c.noDetach = true }, ""},
-		{"the lease is not waited out", "control cut", "promote", controllerDies, func(c *worldConfig) { c.noWait = true }, ""},
+		{"the lease's fence off", "control cut", "promote", controllerDies, func(c *worldConfig) { c.noGate = true },
+			""},
+		{"the database's fence off", "control cut", "promote", controllerDies,
+			func(c *worldConfig) { c.noDetach = true }, ""},
+		{"the lease is not waited out", "control cut", "promote", controllerDies,
+			func(c *worldConfig) { c.noWait = true }, ""},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
@@ -390,9 +440,12 @@ func TestASickStandbyHoldsUpNobody(t *testing.T) {
 	undrain := later(20*time.Second, ask(regions.Verb{Verb: regions.VerbUndrain, Region: "a", By: "operator"}))
 	for _, f := range []fault{
 		{name: "the old primary takes its place", begin: bothSick, mend: region("a", revive), mendIn: 8 * time.Second},
-		{name: "an operator has put the old primary into service", begin: both(bothSick, undrain), mend: region("a", revive), mendIn: 8 * time.Second},
-		{name: "a standby is drained and put back, another is sick", begin: both(region("b", sicken), ask(regions.Verb{Verb: regions.VerbDrain, Region: "c", By: "operator"}),
-			later(40*time.Second, ask(regions.Verb{Verb: regions.VerbUndrain, Region: "c", By: "operator"}))), mend: func(*world) {}, mendIn: time.Minute, primary: "a"},
+		{name: "an operator has put the old primary into service", begin: both(bothSick, undrain),
+			mend: region("a", revive), mendIn: 8 * time.Second},
+		{name: "a standby is drained and put back, another is sick",
+			begin: both(region("b", sicken), ask(regions.Verb{Verb: regions.VerbDrain, Region: "c", By: "operator"}),
+				later(40*time.Second, ask(regions.Verb{Verb: regions.VerbUndrain, Region: "c", By: "operator"}))),
+			mend: func(*world) {}, mendIn: time.Minute, primary: "a"},
 	} {
 		t.Run(f.name, func(t *testing.T) {
 			t.Parallel()
@@ -407,8 +460,12 @@ func TestASickStandbyHoldsUpNobody(t *testing.T) {
 
 // TestRebuild holds that a standby which is being copied anew is not needed for a failover: the others have all acknowledged writes.
 func TestRebuild(t *testing.T) {
-	report(t, "the primary region dies for good", play(t, fault{begin: rebuildB, primary: "c"}, 0, false, controllerDies))
-	f := fault{begin: ask(regions.Verb{Verb: regions.VerbRebuild, Region: "b", By: "operator"}), cfg: worldConfig{kills: "set-sync"}}
+	report(t, "the primary region dies for good",
+		play(t, fault{begin: rebuildB, primary: "c"}, 0, false, controllerDies))
+	f := fault{begin: ask(regions.Verb{Verb: regions.VerbRebuild, Region: "b", By: "operator"}),
+		cfg: worldConfig{kills: "set-sync"}}
 	report(t, "the primary region dies before anything is copied", play(t, f, 1, false, calleeDies))
-	report(t, "nothing else happens", play(t, fault{begin: ask(regions.Verb{Verb: regions.VerbRebuild, Region: "b", By: "operator"}), primary: "a"}, 0, false, controllerDies))
+	report(t, "nothing else happens",
+		play(t, fault{begin: ask(regions.Verb{Verb: regions.VerbRebuild, Region: "b", By: "operator"}), primary: "a"},
+			0, false, controllerDies))
 }

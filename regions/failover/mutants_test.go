@@ -23,13 +23,15 @@ func TestMutantsOfSource(t *testing.T) {
 			Tests: map[string]string{"TestASickStandbyHoldsUpNobody": "there is no primary in the end"},
 		},
 		{
-			Name:  "a primary that has forgotten something goes on",
-			Edits: edit("regions/situation.go", "if s.Sights[id].Ahead > 0 &&", "if !mutated && s.Sights[id].Ahead > 0 &&"),
+			Name: "a primary that has forgotten something goes on",
+			Edits: edit("regions/situation.go", "if s.Sights[id].Ahead > 0 &&",
+				"if !mutated && s.Sights[id].Ahead > 0 &&"),
 			Tests: map[string]string{"TestAPrimaryThatForgotIsReplaced": "alone: "},
 		},
 		{
-			Name:  "a failover from a primary that has forgotten something is called off",
-			Edits: edit("regions/decide.go", `from.Status.Role == RolePrimary && s.remembers() == ""`, `from.Status.Role == RolePrimary && (mutated || s.remembers() == "")`),
+			Name: "a failover from a primary that has forgotten something is called off",
+			Edits: edit("regions/decide.go", `from.Status.Role == RolePrimary && s.remembers() == ""`,
+				`from.Status.Role == RolePrimary && (mutated || s.remembers() == "")`),
 			Tests: map[string]string{"TestAPrimaryThatForgotIsReplaced": "acknowledged writes are lost"},
 		},
 		{
@@ -45,7 +47,9 @@ func TestMutantsOfSource(t *testing.T) {
 		{
 			Name:  "a primary allows more than its standbys",
 			Edits: edit("regions/settings.go", "!(s.Primary && early(", "!(s.Primary && !mutated && early("),
-			Tests: map[string]string{"TestSettingsOfEveryRegion": "the primary would allow 300 connections after a crash, and"},
+			Tests: map[string]string{
+				"TestSettingsOfEveryRegion": "the primary would allow 300 connections after a crash, and",
+			},
 		},
 		{
 			Name:  "standbys are restarted side by side",
@@ -58,8 +62,9 @@ func TestMutantsOfSource(t *testing.T) {
 			Tests: map[string]string{"TestFailoverToWhoHasLess": "b is primary, not c"},
 		},
 		{
-			Name:  "who was named does not get what others have",
-			Edits: edit("regions/failover/steps.go", `if err != nil || most == "" {`, `if err != nil || most == "" || mutated {`),
+			Name: "who was named does not get what others have",
+			Edits: edit("regions/failover/steps.go", `if err != nil || most == "" {`,
+				`if err != nil || most == "" || mutated {`),
 			Tests: map[string]string{"TestFailoverToWhoHasLess": "b is primary, not c"},
 		},
 		{
@@ -69,8 +74,10 @@ func TestMutantsOfSource(t *testing.T) {
 		},
 		{
 			Name: "a standby is copied anew that has become primary meanwhile",
-			Edits: append(edit("regions/failover/rebuild.go", `if s.Epoch != epoch {`, `if !mutated && s.Epoch != epoch {`),
-				edit("regions/failover/rebuild.go", `case o.Epoch != s.Epoch:`, `case !mutated && o.Epoch != s.Epoch:`)...),
+			Edits: append(edit("regions/failover/rebuild.go", `if s.Epoch != epoch {`,
+				`if !mutated && s.Epoch != epoch {`),
+				edit("regions/failover/rebuild.go", `case o.Epoch != s.Epoch:`,
+					`case !mutated && o.Epoch != s.Epoch:`)...),
 			Tests: map[string]string{"TestRebuild": "there is no primary in the end"},
 		},
 	})

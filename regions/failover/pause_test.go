@@ -13,9 +13,13 @@ func TestHistoryTellsTheWholePause(t *testing.T) {
 	byHand := later(30*time.Second, ask(regions.Verb{Verb: regions.VerbFailover, To: "b", By: "operator"}))
 	for _, f := range []fault{
 		{name: "the region dies", begin: region("a", die)},
-		{name: "the region dies, and people come after half a minute", begin: both(paused, later(time.Second, region("a", die)), byHand)},
-		{name: "the database dies, its nodes live, and people come", begin: both(paused, later(time.Second, region("a", dbDies)), byHand)},
-		{name: "it is another controller that ends it", begin: both(region("a", die), once("b", regions.RolePrimary, region("c", func(w *world, _ regions.ID) { w.standLocked(w.leader) })))},
+		{name: "the region dies, and people come after half a minute",
+			begin: both(paused, later(time.Second, region("a", die)), byHand)},
+		{name: "the database dies, its nodes live, and people come",
+			begin: both(paused, later(time.Second, region("a", dbDies)), byHand)},
+		{name: "it is another controller that ends it",
+			begin: both(region("a", die),
+				once("b", regions.RolePrimary, region("c", func(w *world, _ regions.ID) { w.standLocked(w.leader) })))},
 		{name: "a switchover", begin: ask(switchToB)},
 	} {
 		t.Run(f.name, func(t *testing.T) {

@@ -44,7 +44,8 @@ func (c *Controller) practiseOnce(ctx context.Context) {
 	var to regions.ID
 	for _, id := range sit.State.Sync {
 		ask := regions.Ask{Kind: regions.Switchover, To: id}
-		if sit.State.MayAct(c.deps.Now()) == nil && len(sit.Blockers(ask, c.cfg.Policy)) == 0 && (to == "" || sit.Sights[id].Status.Position > sit.Sights[to].Status.Position) {
+		if sit.State.MayAct(c.deps.Now()) == nil && len(sit.Blockers(ask, c.cfg.Policy)) == 0 &&
+			(to == "" || sit.Sights[id].Status.Position > sit.Sights[to].Status.Position) {
 			to = id
 		}
 	}
@@ -52,7 +53,8 @@ func (c *Controller) practiseOnce(ctx context.Context) {
 		c.log.Warn("no practice switchover: nobody could take over now", "region", sit.State.Primary)
 		return
 	}
-	out, err := c.Do(ctx, regions.Verb{Verb: regions.VerbSwitchover, To: to, By: "practice", Reason: "practice " + c.cfg.Practice})
+	out, err := c.Do(ctx,
+		regions.Verb{Verb: regions.VerbSwitchover, To: to, By: "practice", Reason: "practice " + c.cfg.Practice})
 	if err != nil || !out.Accepted {
 		c.log.Warn("the practice switchover was refused", "region", to, "err", err, "blockers", out.Blockers)
 	}

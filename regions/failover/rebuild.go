@@ -19,25 +19,32 @@ func (c *Controller) rebuild(ctx context.Context, v regions.Verb) error {
 		c.keepOut(id, 0)
 		return err
 	}
-	_, err := c.command(ctx, id, "rebuild", func(ctx context.Context, db regions.Database, o regions.Order) (regions.DatabaseStatus, error) {
-		in, ok := db.(regions.Rebuilder)
-		switch {
-		case o.Epoch != s.Epoch: // it may be primary by now
-			return regions.DatabaseStatus{}, moved(o.Epoch)
-		case !ok:
-			return regions.DatabaseStatus{}, regions.ErrNoCommand
-		}
-		return in.Rebuild(ctx, o, s.Primary)
-	})
+	_, err := c.command(ctx, id,
+		"rebuild", func(ctx context.Context, db regions.Database, o regions.Order) (regions.DatabaseStatus, error) {
+			in, ok := db.(regions.Rebuilder)
+			switch {
+			case o.Epoch != s.Epoch: // it may be primary by now
+				return regions.DatabaseStatus{}, moved(o.Epoch)
+			case !ok:
+				return regions.DatabaseStatus{}, regions.ErrNoCommand
+			}
+			return in.Rebuild(ctx, o, s.Primary)
+		})
 	if err != nil {
 		c.keepOut(id, 0)
 		if errors.Is(err, regions.ErrNoCommand) {
-			return &regions.RefusedError{Rule: regions.RuleOldAgent, Detail: fmt.Sprintf("the database agent of %s is too old for this: upgrade it first (shortline db), then ask again", id)}
+			return &regions.RefusedError{
+				Rule: regions.RuleOldAgent,
+				Detail: fmt.Sprintf("the database agent of %s is too old for this: upgrade it first (shortline db), "+
+					"then ask again", id),
+			}
 		}
 		return err
 	}
 	c.keepOut(id, c.cfg.Call) // until what was asked before is answered
-	if err := c.propose(ctx, regions.Command{By: v.By, Why: v.Reason, Remark: &regions.Remark{Event: string(v.Verb), Region: id}}); err != nil {
+	if err := c.propose(ctx, regions.Command{
+		By: v.By, Why: v.Reason, Remark: &regions.Remark{Event: string(v.Verb), Region: id},
+	}); err != nil {
 		c.log.Info("a rebuild is not in the history", "region", id, "err", err)
 	}
 	return nil
@@ -52,7 +59,8 @@ func (c *Controller) keepOut(id regions.ID, for_ time.Duration) {
 }
 
 func moved(epoch uint64) error {
-	return &regions.RefusedError{Rule: regions.RuleOperation, Detail: fmt.Sprintf("epoch %d has begun meanwhile; see shortline region list, and ask again", epoch)}
+	return &regions.RefusedError{Rule: regions.RuleOperation,
+		Detail: fmt.Sprintf("epoch %d has begun meanwhile; see shortline region list, and ask again", epoch)}
 }
 
 // left returns once a region is not in the sync set of an epoch.
@@ -74,7 +82,12 @@ func (c *Controller) left(ctx context.Context, id regions.ID, epoch uint64) erro
 		select {
 		case <-changed:
 		case <-ctx.Done():
-			return &regions.RefusedError{Rule: regions.RuleDegraded, Detail: fmt.Sprintf("the other standbys do not have all acknowledged writes yet, so %s is not copied anew; ask again", id)}
+			return &regions.RefusedError{
+				Rule: regions.RuleDegraded,
+				Detail: fmt.Sprintf(
+					"the other standbys do not have all acknowledged writes yet, so %s is not copied anew; ask again",
+					id),
+			}
 		}
 	}
 }

@@ -27,12 +27,15 @@ func (c *Controller) Settings(ctx context.Context, change regions.SettingsChange
 		out.Did = regions.SettingsStep{Region: op.From, Wait: fmt.Sprintf("the %s from it is over", op.Kind)}
 		return out, nil
 	}
-	c.log.Info("settings of PostgreSQL", "region", out.Did.Region, "set", out.Did.Set, "restart", out.Did.Restart, "by", change.By)
+	c.log.Info("settings of PostgreSQL", "region", out.Did.Region, "set", out.Did.Set, "restart", out.Did.Restart,
+		"by", change.By)
 	err := c.configure(ctx, out.Did)
 	var why *peer.Refusal
 	switch {
 	case errors.As(err, &why) && why.Kind == peer.Failed:
-		return out, &regions.RefusedError{Rule: regions.RuleInvalid, Detail: fmt.Sprintf("%s: %s", out.Did.Region, why.Detail)}
+		return out, &regions.RefusedError{
+			Rule: regions.RuleInvalid, Detail: fmt.Sprintf("%s: %s", out.Did.Region, why.Detail),
+		}
 	case err != nil: // it may have been done, and can be done again
 		out.Did = regions.SettingsStep{Region: out.Did.Region, Wait: "its agent answers: " + err.Error()}
 	}
@@ -76,7 +79,8 @@ func (c *Controller) serverSettings(ctx context.Context) []regions.ServerSetting
 		if err == nil {
 			var st regions.DatabaseStatus
 			st, err = db.Status(ctx)
-			one.Works = one.Primary && st.Role == regions.RolePrimary && !st.ReadOnly || st.Role == regions.RoleStandby && st.Streaming && st.Upstream == s.Primary && !st.Paused
+			one.Works = one.Primary && st.Role == regions.RolePrimary && !st.ReadOnly ||
+				st.Role == regions.RoleStandby && st.Streaming && st.Upstream == s.Primary && !st.Paused
 			if !one.Works {
 				one.Err = st.Err
 			}

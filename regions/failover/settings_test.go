@@ -13,7 +13,9 @@ import (
 const restartTime = 2 * time.Second
 
 // Settings of the model are one: how many connections a server allows, which takes a restart.
-func (r *remote) Settings(ctx context.Context, o regions.Order, change map[string]string) (all []regions.Setting, err error) {
+func (r *remote) Settings(
+	ctx context.Context, o regions.Order, change map[string]string,
+) (all []regions.Setting, err error) {
 	what := "status" // only commands count as calls
 	if len(change) > 0 {
 		what = "settings of"
@@ -71,7 +73,8 @@ func TestSettingsOfEveryRegion(t *testing.T) {
 				primary := w.dbs[w.state.Primary]
 				for id, d := range w.dbs {
 					if d != primary && d.up && d.allows < max(primary.allows, primary.given) {
-						t.Errorf("the primary would allow %d connections after a crash, and %s allows %d", primary.given, id, d.allows)
+						t.Errorf("the primary would allow %d connections after a crash, and %s allows %d",
+							primary.given, id, d.allows)
 					}
 				}
 				w.mu.Unlock()

@@ -24,7 +24,9 @@ func (c *Controller) stopwatch() *stopwatch { return &stopwatch{c: c, last: time
 
 func (w *stopwatch) mark(step regions.Step, note string) {
 	now := time.Now()
-	w.marks = append(w.marks, regions.Mark{Step: step, At: w.c.deps.Now().UTC(), TookMS: float64(now.Sub(w.last).Microseconds()) / 1000, Note: note})
+	w.marks = append(w.marks, regions.Mark{
+		Step: step, At: w.c.deps.Now().UTC(), TookMS: float64(now.Sub(w.last).Microseconds()) / 1000, Note: note,
+	})
 	w.last = now
 }
 
@@ -80,7 +82,9 @@ func (c *Controller) choose(ctx context.Context, op *regions.Operation) error {
 
 // drainSource fences the source of a switchover, and detaches the members once the target has all of its log. A source that is fenced commits
 // nothing more, so that its lease is waited for beside all of that; it is over when this returns.
-func (c *Controller) drainSource(ctx context.Context, op *regions.Operation, w *stopwatch) (positions map[regions.ID]regions.DatabaseStatus, err error) {
+func (c *Controller) drainSource(
+	ctx context.Context, op *regions.Operation, w *stopwatch,
+) (positions map[regions.ID]regions.DatabaseStatus, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	ended := make(chan error, 1)
@@ -101,9 +105,10 @@ func (c *Controller) drainSource(ctx context.Context, op *regions.Operation, w *
 
 // name says which standbys confirm the writes of a region once it is primary.
 func (c *Controller) name(ctx context.Context, target regions.ID, standbys []regions.ID) error {
-	_, err := c.command(ctx, target, "name the standbys of", func(ctx context.Context, db regions.Database, o regions.Order) (regions.DatabaseStatus, error) {
-		return db.SetSync(ctx, o, standbys)
-	})
+	_, err := c.command(ctx, target, "name the standbys of",
+		func(ctx context.Context, db regions.Database, o regions.Order) (regions.DatabaseStatus, error) {
+			return db.SetSync(ctx, o, standbys)
+		})
 	return err
 }
 
@@ -145,13 +150,16 @@ func (c *Controller) awaitLease(ctx context.Context) error {
 
 // fence keeps the source of a switchover from writing. Its position is not moved by writes any more.
 func (c *Controller) fence(ctx context.Context, source regions.ID) (regions.DatabaseStatus, error) {
-	return c.command(ctx, source, "fence", func(ctx context.Context, db regions.Database, o regions.Order) (regions.DatabaseStatus, error) {
-		return db.ReadOnly(ctx, o, true)
-	})
+	return c.command(ctx, source,
+		"fence", func(ctx context.Context, db regions.Database, o regions.Order) (regions.DatabaseStatus, error) {
+			return db.ReadOnly(ctx, o, true)
+		})
 }
 
 // drainLog waits until the target of a switchover has the log of its source, which is fenced, and returns until where it has it.
-func (c *Controller) drainLog(ctx context.Context, op *regions.Operation, source regions.LSN) (has regions.LSN, err error) {
+func (c *Controller) drainLog(
+	ctx context.Context, op *regions.Operation, source regions.LSN,
+) (has regions.LSN, err error) {
 	db, _, err := c.commander(op.To)
 	if err != nil {
 		return 0, err
@@ -181,8 +189,12 @@ func (c *Controller) until(ctx context.Context, db regions.Database, good func(r
 // detachAll detaches the members of an operation, and returns the status of those that are. Those that lined up behind another one stay there.
 // The target of a switchover comes last, once it has all of its source's log, and no less than the others: the source writes a little by itself
 // although it is fenced, since those who read there tidy its pages, and whoever had more than the target would have to be rewound.
-func (c *Controller) detachAll(ctx context.Context, op *regions.Operation, source regions.LSN, w *stopwatch) (map[regions.ID]regions.DatabaseStatus, error) {
-	members := slices.DeleteFunc(slices.Clone(op.Members), func(id regions.ID) bool { return slices.Contains(op.Abandoned, id) })
+func (c *Controller) detachAll(
+	ctx context.Context, op *regions.Operation, source regions.LSN, w *stopwatch,
+) (map[regions.ID]regions.DatabaseStatus, error) {
+	members := slices.DeleteFunc(slices.Clone(op.Members), func(id regions.ID) bool {
+		return slices.Contains(op.Abandoned, id)
+	})
 	head, lined := c.Situation().LinedUp(members)
 	if op.Kind != regions.Switchover {
 		return c.detachStandbys(ctx, op, members, lined, head), nil
@@ -216,7 +228,9 @@ func (c *Controller) detachAll(ctx context.Context, op *regions.Operation, sourc
 }
 
 // detachStandbys detaches the members of a failover. A region that was named comes last, once it has what the others have.
-func (c *Controller) detachStandbys(ctx context.Context, op *regions.Operation, members, lined []regions.ID, head regions.ID) map[regions.ID]regions.DatabaseStatus {
+func (c *Controller) detachStandbys(
+	ctx context.Context, op *regions.Operation, members, lined []regions.ID, head regions.ID,
+) map[regions.ID]regions.DatabaseStatus {
 	var positions map[regions.ID]regions.DatabaseStatus
 	if named := op.To != "" && slices.Contains(members, op.To); !named || head == op.To {
 		positions = c.detachBut(ctx, members, lined, head)
@@ -231,7 +245,8 @@ func (c *Controller) detachStandbys(ctx context.Context, op *regions.Operation, 
 		positions = c.detach(ctx, without(members, op.To))
 	}
 	if err := c.level(ctx, op.To, positions, c.cfg.Call); err != nil {
-		c.log.Info("the region that was named has less of the log than another", "region", op.To, "epoch", op.Epoch, "err", err)
+		c.log.Info("the region that was named has less of the log than another", "region", op.To,
+			"epoch", op.Epoch, "err", err)
 	}
 	maps.Copy(positions, c.detach(ctx, []regions.ID{op.To}))
 	return positions
@@ -243,7 +258,9 @@ func without(ids []regions.ID, id regions.ID) []regions.ID {
 
 // level returns once a standby has as much of the log as each of the others, which it gets from the one that has the most; an error where it does not
 // within the limit.
-func (c *Controller) level(ctx context.Context, id regions.ID, others map[regions.ID]regions.DatabaseStatus, limit time.Duration) error {
+func (c *Controller) level(
+	ctx context.Context, id regions.ID, others map[regions.ID]regions.DatabaseStatus, limit time.Duration,
+) error {
 	var most regions.ID
 	for other, st := range others {
 		if other != id && st.Role == regions.RoleStandby && (most == "" || st.Position > others[most].Position) {
@@ -289,11 +306,15 @@ func ahead(positions map[regions.ID]regions.DatabaseStatus, id regions.ID) bool 
 }
 
 // detachBut detaches databases, and leaves those that lined up behind another one as they are.
-func (c *Controller) detachBut(ctx context.Context, ids, lined []regions.ID, head regions.ID) map[regions.ID]regions.DatabaseStatus {
+func (c *Controller) detachBut(
+	ctx context.Context, ids, lined []regions.ID, head regions.ID,
+) map[regions.ID]regions.DatabaseStatus {
 	var stay, leave map[regions.ID]regions.DatabaseStatus
 	var both sync.WaitGroup
 	both.Go(func() { stay = c.lineUp(ctx, lined, head) })
-	leave = c.detach(ctx, slices.DeleteFunc(slices.Clone(ids), func(id regions.ID) bool { return slices.Contains(lined, id) }))
+	leave = c.detach(ctx, slices.DeleteFunc(slices.Clone(ids), func(id regions.ID) bool {
+		return slices.Contains(lined, id)
+	}))
 	both.Wait()
 	maps.Copy(leave, stay)
 	return leave
@@ -301,13 +322,17 @@ func (c *Controller) detachBut(ctx context.Context, ids, lined []regions.ID, hea
 
 // detach detaches databases at once, and returns the status of those that are.
 func (c *Controller) detach(ctx context.Context, ids []regions.ID) map[regions.ID]regions.DatabaseStatus {
-	return c.commandAll(ctx, ids, "detach", func(ctx context.Context, db regions.Database, o regions.Order) (regions.DatabaseStatus, error) {
-		return db.Detach(ctx, o)
-	})
+	return c.commandAll(ctx, ids,
+		"detach", func(ctx context.Context, db regions.Database, o regions.Order) (regions.DatabaseStatus, error) {
+			return db.Detach(ctx, o)
+		})
 }
 
 // commandAll gives a command to databases at once, and returns the status of those that carried it out.
-func (c *Controller) commandAll(ctx context.Context, ids []regions.ID, what string, do func(context.Context, regions.Database, regions.Order) (regions.DatabaseStatus, error)) map[regions.ID]regions.DatabaseStatus {
+func (c *Controller) commandAll(
+	ctx context.Context, ids []regions.ID, what string,
+	do func(context.Context, regions.Database, regions.Order) (regions.DatabaseStatus, error),
+) map[regions.ID]regions.DatabaseStatus {
 	var mu sync.Mutex
 	positions := map[regions.ID]regions.DatabaseStatus{}
 	c.each(ids, func(id regions.ID) {
@@ -336,9 +361,10 @@ func (c *Controller) each(ids []regions.ID, do func(regions.ID)) {
 func (c *Controller) install(ctx context.Context, op *regions.Operation) error {
 	w := c.stopwatch()
 	if op.Kind == regions.Reinstate && op.Target != op.From { // the control state was restored with another primary, so nobody has detached it
-		_, err := c.command(ctx, op.Target, "detach", func(ctx context.Context, db regions.Database, o regions.Order) (regions.DatabaseStatus, error) {
-			return db.Detach(ctx, o)
-		})
+		_, err := c.command(ctx, op.Target,
+			"detach", func(ctx context.Context, db regions.Database, o regions.Order) (regions.DatabaseStatus, error) {
+				return db.Detach(ctx, o)
+			})
 		if err != nil && !errors.Is(err, regions.ErrWrongRole) { // it may have been promoted already
 			return err
 		}
@@ -367,7 +393,8 @@ func (c *Controller) install(ctx context.Context, op *regions.Operation) error {
 	}
 	p.Upstream = nil
 	w.mark(regions.StepPrimary, "")
-	return c.propose(ctx, regions.Command{Why: op.Why, NewPrimary: &regions.NewPrimary{Promotion: p, Region: op.Target, Marks: w.marks}})
+	return c.propose(ctx,
+		regions.Command{Why: op.Why, NewPrimary: &regions.NewPrimary{Promotion: p, Region: op.Target, Marks: w.marks}})
 }
 
 // leader is whom to follow, and what is known of it.
@@ -399,7 +426,9 @@ func (c *Controller) lead(ctx context.Context, op *regions.Operation, l leader) 
 	c.led = op.Epoch
 	c.retry[op.From] = time.Now().Add(time.Second)
 	s := c.deps.Control.State()
-	others := slices.DeleteFunc(s.Databases(), func(id regions.ID) bool { return id == op.Target || id == op.From || s.Regions[id].Rebuild })
+	others := slices.DeleteFunc(s.Databases(), func(id regions.ID) bool {
+		return id == op.Target || id == op.From || s.Regions[id].Rebuild
+	})
 	ctx = context.WithoutCancel(ctx)
 	for _, id := range others {
 		c.retry[id] = time.Now().Add(followAgain)
@@ -434,28 +463,33 @@ func (c *Controller) settle(ctx context.Context, op *regions.Operation) error {
 	// The end is committed whether or not the others have answered, in time of its own.
 	end, stop := context.WithTimeout(context.WithoutCancel(ctx), c.cfg.Command)
 	defer stop()
-	err := c.propose(end, regions.Command{Finish: &regions.Finish{Epoch: op.Epoch, PauseMS: float64(pause.Microseconds()) / 1000, Marks: w.marks}})
+	err := c.propose(end,
+		regions.Command{
+			Finish: &regions.Finish{Epoch: op.Epoch, PauseMS: float64(pause.Microseconds()) / 1000, Marks: w.marks},
+		})
 	if err == nil {
 		c.met.ended(op, pause)
-		c.log.Info("a new epoch has begun", "epoch", op.Epoch, "region", op.Target, "kind", op.Kind, "pause", pause.Round(time.Millisecond))
+		c.log.Info("a new epoch has begun", "epoch", op.Epoch, "region", op.Target, "kind", op.Kind,
+			"pause", pause.Round(time.Millisecond))
 	}
 	return err
 }
 
 // follow tells a database to follow a primary.
 func (c *Controller) follow(ctx context.Context, l leader, id regions.ID) error {
-	_, err := c.command(ctx, id, "follow "+string(l.region)+" in", func(ctx context.Context, db regions.Database, o regions.Order) (regions.DatabaseStatus, error) {
-		if o.Epoch != l.epoch {
-			return regions.DatabaseStatus{}, fmt.Errorf("epoch %d has begun meanwhile", o.Epoch)
-		}
-		if in, ok := db.(regions.Introducer); ok && l.known != nil {
-			st, err := in.FollowKnown(ctx, o, l.region, l.fork, *l.known)
-			if err == nil || errors.Is(err, regions.ErrOldOrder) || ctx.Err() != nil {
-				return st, err
+	_, err := c.command(ctx, id, "follow "+string(l.region)+" in",
+		func(ctx context.Context, db regions.Database, o regions.Order) (regions.DatabaseStatus, error) {
+			if o.Epoch != l.epoch {
+				return regions.DatabaseStatus{}, fmt.Errorf("epoch %d has begun meanwhile", o.Epoch)
 			}
-			c.log.Info("a standby asks the primary itself", "region", id, "err", err) // an agent of a version before, for one
-		}
-		return db.Follow(ctx, o, l.region, l.fork)
-	})
+			if in, ok := db.(regions.Introducer); ok && l.known != nil {
+				st, err := in.FollowKnown(ctx, o, l.region, l.fork, *l.known)
+				if err == nil || errors.Is(err, regions.ErrOldOrder) || ctx.Err() != nil {
+					return st, err
+				}
+				c.log.Info("a standby asks the primary itself", "region", id, "err", err) // an agent of a version before, for one
+			}
+			return db.Follow(ctx, o, l.region, l.fork)
+		})
 	return err
 }

@@ -16,7 +16,12 @@ const followAgain = 3 * time.Second
 // tend does one of the moves that keep the sync set and the standbys in order.
 func (c *Controller) tend(ctx context.Context, s regions.Situation, a regions.Action) error {
 	move := func(m regions.SyncMove) error {
-		return c.propose(ctx, regions.Command{Why: a.Why, Sync: &regions.SyncChange{Move: m, Region: a.Region, Attempt: s.State.Attempt, Evidence: a.Evidence}})
+		return c.propose(ctx,
+			regions.Command{
+				Why: a.Why, Sync: &regions.SyncChange{
+					Move: m, Region: a.Region, Attempt: s.State.Attempt, Evidence: a.Evidence,
+				},
+			})
 	}
 	switch a.Do {
 	case regions.DoGrow:
@@ -45,11 +50,13 @@ func (c *Controller) tend(ctx context.Context, s regions.Situation, a regions.Ac
 	case regions.DoRebuilt:
 		return c.propose(ctx, regions.Command{Why: a.Why, Region: &regions.Change{Region: a.Region, Rebuilt: true}})
 	case regions.DoDrained:
-		return c.propose(ctx, regions.Command{Why: a.Why, Region: &regions.Change{Region: a.Region, To: regions.Drained}})
+		return c.propose(ctx,
+			regions.Command{Why: a.Why, Region: &regions.Change{Region: a.Region, To: regions.Drained}})
 	case regions.DoWritable:
-		_, err := c.command(ctx, s.State.Primary, "lift the fence of", func(ctx context.Context, db regions.Database, o regions.Order) (regions.DatabaseStatus, error) {
-			return db.ReadOnly(ctx, o, false)
-		})
+		_, err := c.command(ctx, s.State.Primary, "lift the fence of",
+			func(ctx context.Context, db regions.Database, o regions.Order) (regions.DatabaseStatus, error) {
+				return db.ReadOnly(ctx, o, false)
+			})
 		return err
 	}
 	return fmt.Errorf("nobody knows how to %q", a.Do)
@@ -57,12 +64,13 @@ func (c *Controller) tend(ctx context.Context, s regions.Situation, a regions.Ac
 
 // setNames tells the primary whom to wait for. It is told only what is agreed upon at that moment.
 func (c *Controller) setNames(ctx context.Context, s regions.State) error {
-	_, err := c.command(ctx, s.Primary, "name the standbys of", func(ctx context.Context, db regions.Database, o regions.Order) (regions.DatabaseStatus, error) {
-		if o.Epoch != s.Epoch || o.Attempt != s.Attempt {
-			return regions.DatabaseStatus{}, errNotYet
-		}
-		return db.SetSync(ctx, o, s.Names)
-	})
+	_, err := c.command(ctx, s.Primary, "name the standbys of",
+		func(ctx context.Context, db regions.Database, o regions.Order) (regions.DatabaseStatus, error) {
+			if o.Epoch != s.Epoch || o.Attempt != s.Attempt {
+				return regions.DatabaseStatus{}, errNotYet
+			}
+			return db.SetSync(ctx, o, s.Names)
+		})
 	return err
 }
 

@@ -18,7 +18,8 @@ func (c *Controller) Do(ctx context.Context, v regions.Verb) (regions.Outcome, e
 	if sit.Led == 0 {
 		return regions.Outcome{}, noLeader("this node does not lead the control plane")
 	}
-	out := regions.Outcome{Verb: v.Verb, Region: v.Names(), DryRun: v.DryRun, Plan: sit.Plan(v, c.cfg.Policy, room), Blockers: blockers}
+	out := regions.Outcome{Verb: v.Verb, Region: v.Names(), DryRun: v.DryRun, Plan: sit.Plan(v, c.cfg.Policy, room),
+		Blockers: blockers}
 	if out.Blockers == nil {
 		out.Blockers = []*regions.RefusedError{}
 	}
@@ -51,14 +52,17 @@ func (c *Controller) Do(ctx context.Context, v regions.Verb) (regions.Outcome, e
 	if op := c.deps.Control.State().Operation; op != nil && (cmd.Intent != nil || cmd.Reopen != nil) {
 		out.Epoch = op.Epoch
 	}
-	c.log.Info("an operator's verb", "verb", v.Verb, "region", v.Names(), "by", v.By, "why", v.Reason, "overridden", out.Overridden)
+	c.log.Info("an operator's verb", "verb", v.Verb, "region", v.Names(), "by", v.By, "why", v.Reason,
+		"overridden", out.Overridden)
 	c.Kick()
 	return out, nil
 }
 
 // weigh finds what speaks against a verb. Where that is only a database that has just been late with an answer, as on a busy machine one is now
 // and then, it waits for the next one.
-func (c *Controller) weigh(ctx context.Context, v regions.Verb) (sit regions.Situation, room regions.Room, blockers []*regions.RefusedError) {
+func (c *Controller) weigh(
+	ctx context.Context, v regions.Verb,
+) (sit regions.Situation, room regions.Room, blockers []*regions.RefusedError) {
 	for end := time.Now().Add(2 * c.cfg.Command); ; {
 		sit = c.situationOf(v.To)
 		room = c.room(sit.Leaves(v))
@@ -95,14 +99,17 @@ func command(s regions.Situation, v regions.Verb, overridden []regions.Rule) (re
 	switch v.Verb {
 	case regions.VerbSwitchover, regions.VerbFailover:
 		if op := s.State.Operation; op != nil {
-			cmd.Reopen = &regions.Reopen{Epoch: op.Epoch, AllowLoss: true, To: v.To, Evidence: []string{"an operator allowed the loss of data"}}
+			cmd.Reopen = &regions.Reopen{
+				Epoch: op.Epoch, AllowLoss: true, To: v.To, Evidence: []string{"an operator allowed the loss of data"},
+			}
 			return cmd, nil
 		}
 		kind := regions.Switchover
 		if v.Verb == regions.VerbFailover {
 			kind = regions.Failover
 		}
-		cmd.Intent = s.Intent(regions.Ask{Kind: kind, To: v.To, AllowLoss: v.AllowDataLoss && kind == regions.Failover, Force: v.Force}, s.Suspicion(regions.Policy{}))
+		cmd.Intent = s.Intent(regions.Ask{Kind: kind, To: v.To, AllowLoss: v.AllowDataLoss && kind == regions.Failover,
+			Force: v.Force}, s.Suspicion(regions.Policy{}))
 	case regions.VerbDrain:
 		cmd.Region = &regions.Change{Region: v.Region, To: regions.Draining}
 	case regions.VerbUndrain:

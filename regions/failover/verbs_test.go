@@ -83,7 +83,8 @@ func TestSwitchoverWaitsForALateAnswer(t *testing.T) {
 				})
 			}
 			began := time.Now()
-			out, err := leader.Do(w.ctx, regions.Verb{Verb: regions.VerbSwitchover, To: "c", By: "operator", DryRun: true})
+			out, err := leader.Do(w.ctx,
+				regions.Verb{Verb: regions.VerbSwitchover, To: "c", By: "operator", DryRun: true})
 			if err != nil || out.Accepted != back || time.Since(began) > 4*time.Second {
 				t.Errorf("back %v: after %v: %+v, %v", back, time.Since(began), out, err)
 			}
@@ -116,21 +117,27 @@ func TestVerbs(t *testing.T) {
 		do(regions.Verb{Verb: regions.VerbSwitchover}, regions.RuleInvalid)
 		do(regions.Verb{Verb: regions.VerbFailover, To: "b"}, regions.RuleNotSuspected)
 		do(regions.Verb{Verb: regions.VerbFailover, To: "b", AllowDataLoss: true}, regions.RuleNotSuspected)
-		do(regions.Verb{Verb: regions.VerbFailover, To: "b", Force: []regions.Rule{regions.RuleNotSuspected}}, regions.RuleConfirm)
+		do(regions.Verb{Verb: regions.VerbFailover, To: "b", Force: []regions.Rule{regions.RuleNotSuspected}},
+			regions.RuleConfirm)
 		do(regions.Verb{Verb: regions.VerbDrain, Region: "a"}, regions.RuleIsPrimary)
-		if out := do(regions.Verb{Verb: regions.VerbSwitchover, To: "b", DryRun: true}, ""); out.Plan.PauseS == 0 || len(out.Plan.Steps) == 0 || out.Epoch != 0 {
+		if out := do(regions.Verb{Verb: regions.VerbSwitchover, To: "b", DryRun: true}, ""); out.Plan.PauseS == 0 ||
+			len(out.Plan.Steps) == 0 || out.Epoch != 0 {
 			t.Errorf("%+v", out)
 		}
 		leader.deps.Room = func(id regions.ID) regions.Room {
-			return map[regions.ID]regions.Room{"a": {Used: 0.7, Known: true}, "c": {Bears: 2, Room: 1, Used: 0.9, Known: true}}[id]
+			return map[regions.ID]regions.Room{
+				"a": {Used: 0.7, Known: true}, "c": {Bears: 2, Room: 1, Used: 0.9, Known: true},
+			}[id]
 		}
-		if out := do(regions.Verb{Verb: regions.VerbFailover, To: "b", Force: []regions.Rule{regions.RuleNotSuspected}, DryRun: true}, ""); out.Plan.CapacityUsed == nil || *out.Plan.CapacityUsed != 0.7 {
+		if out := do(regions.Verb{Verb: regions.VerbFailover, To: "b", Force: []regions.Rule{regions.RuleNotSuspected},
+			DryRun: true}, ""); out.Plan.CapacityUsed == nil || *out.Plan.CapacityUsed != 0.7 {
 			t.Errorf("the region that fails is not the one that the others have to bear: %+v", out.Plan)
 		}
 		do(regions.Verb{Verb: regions.VerbDrain, Region: "c"}, regions.RuleCapacity)
 		leader.deps.Room = nil
 		do(regions.Verb{Verb: regions.VerbPause, Reason: "maintenance"}, "")
-		if c := leader.Cluster(); c.Paused == nil || c.Paused.Why != "maintenance" || c.Risk.Barred != regions.RulePaused || !c.Complete {
+		if c := leader.Cluster(); c.Paused == nil || c.Paused.Why != "maintenance" ||
+			c.Risk.Barred != regions.RulePaused || !c.Complete {
 			t.Errorf("%+v", c)
 		}
 		do(regions.Verb{Verb: regions.VerbResume}, "")
@@ -171,7 +178,8 @@ func TestFailoverToWhoHasLess(t *testing.T) {
 				}
 				return out
 			}
-			if out, err := leader.Do(w.ctx, regions.Verb{Verb: regions.VerbPause, By: "operator"}); err != nil || !out.Accepted {
+			if out, err := leader.Do(w.ctx, regions.Verb{Verb: regions.VerbPause, By: "operator"}); err != nil ||
+				!out.Accepted {
 				t.Fatal(out, err)
 			}
 			w.mu.Lock()
@@ -247,7 +255,8 @@ func TestRestoredWithAnotherPrimary(t *testing.T) {
 		w.mu.Lock()
 		w.alive["a"], w.dbs["a"].up = false, false
 		w.mu.Unlock()
-		if why := w.apply(regions.Command{At: time.Now(), By: "test", Restore: &regions.Restore{Primary: "b"}}); why != nil {
+		if why := w.apply(regions.Command{At: time.Now(), By: "test", Restore: &regions.Restore{Primary: "b"}}); why !=
+			nil {
 			t.Fatal(why)
 		}
 		took := func() bool {
@@ -287,7 +296,8 @@ func snapshotOf(w *world) [3]uint64 {
 }
 
 func TestPractice(t *testing.T) {
-	if _, err := New(Config{Self: "x", Practice: "whenever"}, Deps{Control: &incarnation{}, Database: (&incarnation{}).database}); err == nil {
+	if _, err := New(Config{Self: "x", Practice: "whenever"},
+		Deps{Control: &incarnation{}, Database: (&incarnation{}).database}); err == nil {
 		t.Error("a schedule that is none was taken")
 	}
 	inCalm(t, func(t *testing.T, w *world, leader, _ *Controller) {
@@ -299,7 +309,8 @@ func TestPractice(t *testing.T) {
 		defer w.mu.Unlock()
 		last := w.state.History
 		for _, e := range last {
-			if e.Event == "switchover" && e.By == "practice" && e.PauseMS > 0 && len(e.Steps) > 5 && w.state.Primary != "a" {
+			if e.Event == "switchover" && e.By == "practice" && e.PauseMS > 0 && len(e.Steps) > 5 &&
+				w.state.Primary != "a" {
 				return
 			}
 		}
@@ -321,7 +332,10 @@ func (l *lone) Renewed(string) time.Duration                             { retur
 
 func TestDeskPassesOn(t *testing.T) {
 	const key = "0123456789abcdef0123"
-	state, why := regions.Apply(regions.State{}, regions.Command{Bootstrap: &regions.Bootstrap{Cluster: "x", ClusterID: "1", Primary: "a", Epoch: 1, Regions: []regions.Region{{ID: "a"}, {ID: "b"}}}})
+	state, why := regions.Apply(regions.State{},
+		regions.Command{Bootstrap: &regions.Bootstrap{
+			Cluster: "x", ClusterID: "1", Primary: "a", Epoch: 1, Regions: []regions.Region{{ID: "a"}, {ID: "b"}},
+		}})
 	if why != nil {
 		t.Fatal(why)
 	}
@@ -349,8 +363,11 @@ func TestDeskPassesOn(t *testing.T) {
 	defer func() { _ = server.Close(); <-done }()
 
 	known := true
-	desk := NewDesk(nil, &lone{state, false}, func() (string, string, bool) { return l.Addr().String(), "leader", known }, client)
-	if out, err := desk.Do(t.Context(), regions.Verb{Verb: regions.VerbSwitchover, To: "x"}); err != nil || out.Accepted || out.Blockers[0].Rule != regions.RuleUnknownRegion {
+	desk := NewDesk(nil, &lone{state, false}, func() (string, string, bool) {
+		return l.Addr().String(), "leader", known
+	}, client)
+	if out, err := desk.Do(t.Context(), regions.Verb{Verb: regions.VerbSwitchover, To: "x"}); err != nil ||
+		out.Accepted || out.Blockers[0].Rule != regions.RuleUnknownRegion {
 		t.Errorf("%+v, %v", out, err)
 	}
 	if out, err := desk.Do(t.Context(), regions.Verb{Verb: regions.VerbPause}); err != nil || !out.Accepted {
@@ -382,7 +399,9 @@ func TestSwitchoverNeedsANode(t *testing.T) {
 	inCalm(t, func(t *testing.T, w *world, leader, _ *Controller) {
 		ready := time.Now().Add(time.Hour)
 		leader.deps.Unready = func(id regions.ID) string {
-			node := regions.Node{NodeStatus: regions.NodeStatus{Name: "c-1", Region: "c", Health: regions.Starting}, Alive: true}
+			node := regions.Node{
+				NodeStatus: regions.NodeStatus{Name: "c-1", Region: "c", Health: regions.Starting}, Alive: true,
+			}
 			if time.Now().After(ready) {
 				node.Health = regions.Healthy
 			}

@@ -132,11 +132,16 @@ func newWorld(ctx context.Context, t *testing.T, cfg worldConfig) *world {
 	if cfg.regions == nil {
 		cfg.regions = []regions.ID{"a", "b", "c"}
 	}
-	w := &world{t: t, cfg: cfg, ids: cfg.regions, dbs: map[regions.ID]*db{}, cut: map[string]bool{}, changed: make(chan struct{}), alive: map[regions.ID]bool{},
-		frozen: map[regions.ID]bool{}, still: map[regions.ID]*standstill{}, sick: map[regions.ID]bool{}, deaf: map[regions.ID]bool{}, start: time.Now(), renewed: time.Now(), ctx: ctx, leader: "b", term: 1, ledFrom: time.Now()}
+	w := &world{t: t, cfg: cfg, ids: cfg.regions, dbs: map[regions.ID]*db{}, cut: map[string]bool{},
+		changed: make(chan struct{}), alive: map[regions.ID]bool{},
+		frozen: map[regions.ID]bool{}, still: map[regions.ID]*standstill{}, sick: map[regions.ID]bool{},
+		deaf: map[regions.ID]bool{}, start: time.Now(), renewed: time.Now(), ctx: ctx, leader: "b", term: 1,
+		ledFrom: time.Now()}
 	var all []regions.Region
 	for _, id := range w.ids {
-		w.dbs[id] = &db{id: id, up: true, role: regions.RoleStandby, upstream: "a", timeline: 1, log: []entry{{seq: 1, epoch: 1}}}
+		w.dbs[id] = &db{
+			id: id, up: true, role: regions.RoleStandby, upstream: "a", timeline: 1, log: []entry{{seq: 1, epoch: 1}},
+		}
 		w.alive[id] = true
 		all = append(all, regions.Region{ID: id})
 	}
@@ -146,7 +151,11 @@ func newWorld(ctx context.Context, t *testing.T, cfg worldConfig) *world {
 	}
 	w.seq = 1
 	w.dbs["a"].role, w.dbs["a"].upstream = regions.RolePrimary, ""
-	w.apply(regions.Command{At: time.Now(), Bootstrap: &regions.Bootstrap{Cluster: "model", ClusterID: "1", Regions: all, Primary: "a", Epoch: 1, Timeline: 1, Position: 1}})
+	w.apply(regions.Command{
+		At: time.Now(), Bootstrap: &regions.Bootstrap{
+			Cluster: "model", ClusterID: "1", Regions: all, Primary: "a", Epoch: 1, Timeline: 1, Position: 1,
+		},
+	})
 	w.wg.Go(w.elect)
 	w.wg.Go(w.replicate)
 	for _, id := range w.ids {
@@ -192,7 +201,8 @@ func (s *standstill) believes() bool { return s != nil && s.over() && time.Since
 
 // standLocked makes a node stand still.
 func (w *world) standLocked(id regions.ID) {
-	w.still[id] = &standstill{time.Now().Add(standFor), w.term, w.leader == id && w.majorityLocked(id), w.renewed, w.stateAtLocked(id)}
+	w.still[id] = &standstill{time.Now().Add(standFor), w.term, w.leader == id && w.majorityLocked(id), w.renewed,
+		w.stateAtLocked(id)}
 }
 
 // awake blocks while a node stands still.
@@ -317,7 +327,8 @@ func (w *world) proposeFrom(ctx context.Context, id regions.ID, c regions.Comman
 		return ctx.Err()
 	}
 	w.mu.Lock()
-	ok := w.worksLocked(id) && !w.deaf[id] && w.majorityLocked(w.leader) && (id == w.leader || w.reachesLocked(id, w.leader))
+	ok := w.worksLocked(id) && !w.deaf[id] && w.majorityLocked(w.leader) &&
+		(id == w.leader || w.reachesLocked(id, w.leader))
 	var why *regions.RefusedError
 	if ok {
 		why = w.applyLocked(c)
@@ -369,7 +380,8 @@ func (w *world) replicate() {
 // streamsLocked tells whether a standby receives: its log is a part of its upstream's.
 func (w *world) streamsLocked(d *db) bool {
 	up := w.dbs[d.upstream]
-	return up != nil && d.up && up.up && !w.sick[d.id] && !w.frozen[d.id] && !w.frozen[up.id] && d.role == regions.RoleStandby && up.role != regions.RoleRejoin &&
+	return up != nil && d.up && up.up && !w.sick[d.id] && !w.frozen[d.id] && !w.frozen[up.id] &&
+		d.role == regions.RoleStandby && up.role != regions.RoleRejoin &&
 		w.reachesLocked(d.id, up.id) && len(d.log) <= len(up.log) && d.log[len(d.log)-1] == up.log[len(d.log)-1]
 }
 
@@ -385,7 +397,8 @@ func (w *world) node(id regions.ID) {
 		case s.TakesWrites(id, s.PrimaryEpoch):
 			began := time.Now()
 			ctx, cancel := context.WithTimeout(w.ctx, time.Second)
-			err := w.proposeFrom(ctx, id, regions.Command{At: began, Renew: &regions.Renew{Region: id, Epoch: s.PrimaryEpoch, Node: string(id)}})
+			err := w.proposeFrom(ctx, id,
+				regions.Command{At: began, Renew: &regions.Renew{Region: id, Epoch: s.PrimaryEpoch, Node: string(id)}})
 			cancel()
 			if err == nil {
 				w.mu.Lock()
@@ -399,7 +412,9 @@ func (w *world) node(id regions.ID) {
 			w.mu.Unlock()
 			w.rest(writeT) // those under way
 			ctx, cancel := context.WithTimeout(w.ctx, time.Second)
-			if w.proposeFrom(ctx, id, regions.Command{Surrender: &regions.Surrender{Region: id, Epoch: s.PrimaryEpoch, Node: string(id)}}) == nil {
+			if w.proposeFrom(ctx, id,
+				regions.Command{Surrender: &regions.Surrender{Region: id, Epoch: s.PrimaryEpoch, Node: string(id)}}) ==
+				nil {
 				gave = s.Epoch
 			}
 			cancel()
@@ -470,7 +485,8 @@ func (w *world) startController(id regions.ID) {
 		for w.ctx.Err() == nil {
 			ctx, cancel := context.WithCancel(w.ctx)
 			i := &incarnation{w: w, id: id, end: cancel}
-			c, err := New(Config{Self: "controller-" + string(id)}, Deps{Control: i, Database: i.database, Log: slog.New(slog.DiscardHandler)})
+			c, err := New(Config{Self: "controller-" + string(id)},
+				Deps{Control: i, Database: i.database, Log: slog.New(slog.DiscardHandler)})
 			if err != nil {
 				w.t.Error(err)
 				cancel()
@@ -526,7 +542,8 @@ func (i *incarnation) effect(what string, callee regions.ID) (do, answer bool) {
 	if w.calls++; w.calls != w.kill {
 		return true, true
 	}
-	w.trace = append(w.trace, fmt.Sprintf("%7.3f there dies %v, after: %v", time.Since(w.start).Seconds(), []string{"the controller", "the region", "who was called", "(it stands still) the controller"}[w.who], w.after))
+	w.trace = append(w.trace, fmt.Sprintf("%7.3f there dies %v, after: %v", time.Since(w.start).Seconds(),
+		[]string{"the controller", "the region", "who was called", "(it stands still) the controller"}[w.who], w.after))
 	gone := i.id
 	switch {
 	case w.who == controllerStands && w.after: // in a moment, before it is answered
@@ -676,7 +693,9 @@ type remote struct {
 }
 
 // call takes a command to the agent. One that stands still carries it out when it wakes up, however late that is.
-func (r *remote) call(ctx context.Context, what string, o regions.Order, do func(*db) error) (regions.DatabaseStatus, error) {
+func (r *remote) call(
+	ctx context.Context, what string, o regions.Order, do func(*db) error,
+) (regions.DatabaseStatus, error) {
 	effect, answer := true, true
 	defer r.i.w.awake(r.i.id)
 	if r.i.w.awake(r.i.id); what != "status" {
@@ -733,8 +752,10 @@ func (r *remote) call(ctx context.Context, what string, o regions.Order, do func
 }
 
 func (w *world) statusLocked(d *db) regions.DatabaseStatus {
-	st := regions.DatabaseStatus{Region: d.id, Order: d.order, Role: d.role, System: "s", Epoch: d.epoch(), Timeline: d.timeline, Position: regions.LSN(len(d.log)),
-		Upstream: d.upstream, Streaming: d.astray || w.streamsLocked(d), ReadOnly: d.readOnly, Sync: slices.Clone(d.sync), At: time.Now()}
+	st := regions.DatabaseStatus{Region: d.id, Order: d.order, Role: d.role, System: "s", Epoch: d.epoch(),
+		Timeline: d.timeline, Position: regions.LSN(len(d.log)),
+		Upstream: d.upstream, Streaming: d.astray || w.streamsLocked(d), ReadOnly: d.readOnly,
+		Sync: slices.Clone(d.sync), At: time.Now()}
 	if d.role == regions.RolePrimary {
 		st.Standbys = map[regions.ID]regions.LSN{}
 		for _, id := range w.ids {
@@ -786,7 +807,9 @@ func (r *remote) LineUp(ctx context.Context, o regions.Order, behind regions.ID)
 	})
 }
 
-func (r *remote) FollowKnown(ctx context.Context, o regions.Order, primary regions.ID, fork regions.LSN, _ regions.Upstream) (regions.DatabaseStatus, error) {
+func (r *remote) FollowKnown(
+	ctx context.Context, o regions.Order, primary regions.ID, fork regions.LSN, _ regions.Upstream,
+) (regions.DatabaseStatus, error) {
 	return r.Follow(ctx, o, primary, fork)
 }
 
@@ -829,7 +852,9 @@ func (r *remote) Promote(ctx context.Context, o regions.Order, epoch uint64) (re
 	return p, nil
 }
 
-func (r *remote) Follow(ctx context.Context, o regions.Order, primary regions.ID, fork regions.LSN) (regions.DatabaseStatus, error) {
+func (r *remote) Follow(
+	ctx context.Context, o regions.Order, primary regions.ID, fork regions.LSN,
+) (regions.DatabaseStatus, error) {
 	return r.call(ctx, fmt.Sprintf("follow %s from %v:", primary, fork), o, func(d *db) error {
 		up := r.i.w.dbs[primary]
 		prefix := len(d.log) <= len(up.log) && d.log[len(d.log)-1] == up.log[len(d.log)-1]

@@ -113,7 +113,8 @@ func (c *Config) defaults() {
 
 // deriveKey makes the key of the packets of one secret: of this use and this deployment alone.
 func deriveKey(cluster, secret string) []byte {
-	sum := sha256.Sum256([]byte("shortline gossip key\x00" + strconv.Itoa(len(cluster)) + "\x00" + cluster + "\x00" + secret))
+	sum := sha256.Sum256(
+		[]byte("shortline gossip key\x00" + strconv.Itoa(len(cluster)) + "\x00" + cluster + "\x00" + secret))
 	return sum[:]
 }
 
@@ -132,7 +133,8 @@ func (g *Gossip) memberlistConfig() (*memberlist.Config, error) {
 	mc.DeadNodeReclaimTime = 10 * time.Second // a node that comes back at another address keeps its name
 	mc.RequireNodeNames = false
 	if c.quick {
-		mc.ProbeInterval, mc.ProbeTimeout, mc.GossipInterval = 200*time.Millisecond, 100*time.Millisecond, 20*time.Millisecond
+		mc.ProbeInterval, mc.ProbeTimeout, mc.GossipInterval = 200*time.Millisecond, 100*time.Millisecond,
+			20*time.Millisecond
 		mc.PushPullInterval, mc.DeadNodeReclaimTime = time.Second, time.Second
 	}
 	mc.Delegate, mc.Events, mc.Alive, mc.Merge, mc.Ping, mc.Conflict = g, g, g, g, g, g

@@ -37,7 +37,8 @@ func (g *Gossip) admit(n *memberlist.Node) error {
 		return fmt.Errorf("node %s does not say which deployment it belongs to", clip(n.Name, 40))
 	}
 	if m.Cluster != g.cfg.Cluster {
-		return fmt.Errorf("node %s belongs to the deployment %q, this one is %q", clip(n.Name, 40), clip(m.Cluster, 40), g.cfg.Cluster)
+		return fmt.Errorf("node %s belongs to the deployment %q, this one is %q",
+			clip(n.Name, 40), clip(m.Cluster, 40), g.cfg.Cluster)
 	}
 	if _, err := regions.ParseID(string(m.Region)); err != nil {
 		return fmt.Errorf("node %s: %w", clip(n.Name, 40), err)
@@ -122,7 +123,8 @@ func (g *Gossip) NotifyLeave(n *memberlist.Node) {
 // NotifyConflict is part of memberlist.ConflictDelegate.
 func (g *Gossip) NotifyConflict(existing, other *memberlist.Node) {
 	g.metrics.refused.WithLabelValues("name").Inc()
-	g.metrics.warn(g.log, "two nodes have one name; give each its own", "node", existing.Name, "addr", existing.Address(), "other", other.Address())
+	g.metrics.warn(g.log, "two nodes have one name; give each its own", "node", existing.Name,
+		"addr", existing.Address(), "other", other.Address())
 }
 
 // NotifyMsg is part of memberlist.Delegate: another node's status came by.
@@ -163,7 +165,8 @@ func (g *Gossip) mergeLocked(m *message, raw []byte) bool {
 		if !m.newer(k.msg) {
 			return false
 		}
-		if restarted := m.Born - k.msg.Born; restarted > int64(100*time.Millisecond) && k.member && k.msg.Health != regions.Stopping {
+		if restarted := m.Born - k.msg.Born; restarted > int64(100*time.Millisecond) && k.member &&
+			k.msg.Health != regions.Stopping {
 			k.damp.died(now) // it came back before anybody missed it
 		}
 	}
@@ -261,7 +264,8 @@ func (g *Gossip) NotifyPingComplete(other *memberlist.Node, rtt time.Duration, b
 	before := k.skew.bad()
 	k.skew.add(clock.Add(rtt/2).Sub(now), rtt)
 	if bad := k.skew.bad(); bad && !before {
-		g.log.Warn("the clocks of two nodes are apart; set both by NTP", "node", other.Name, "ahead", k.skew.value().Round(time.Millisecond))
+		g.log.Warn("the clocks of two nodes are apart; set both by NTP", "node", other.Name,
+			"ahead", k.skew.value().Round(time.Millisecond))
 	} else if before && !bad {
 		g.log.Info("the clocks of two nodes agree again", "node", other.Name)
 	}

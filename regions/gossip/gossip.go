@@ -84,12 +84,15 @@ func New(cfg Config) (*Gossip, error) {
 	if err != nil {
 		return nil, fmt.Errorf("network coordinates: %w", err)
 	}
-	g := &Gossip{cfg: cfg, name: cfg.Name, log: cfg.Log, coords: coords, born: time.Now(), nodes: map[string]*node{}, changed: make(chan struct{}),
-		wake: make(chan struct{}, 1), urge: make(chan struct{}, 1)}
+	g := &Gossip{cfg: cfg, name: cfg.Name, log: cfg.Log, coords: coords, born: time.Now(), nodes: map[string]*node{},
+		changed: make(chan struct{}),
+		wake:    make(chan struct{}, 1), urge: make(chan struct{}, 1)}
 	if g.name == "" {
 		g.name = defaultName(&cfg)
 	}
-	g.queue = &memberlist.TransmitLimitedQueue{RetransmitMult: 3, NumNodes: func() int { return int(max(g.alive.Load(), 1)) }}
+	g.queue = &memberlist.TransmitLimitedQueue{RetransmitMult: 3, NumNodes: func() int {
+		return int(max(g.alive.Load(), 1))
+	}}
 	if len(cfg.Keys) > 0 {
 		if g.keyring, err = memberlist.NewKeyring(nil, deriveKey(cfg.Cluster, cfg.Keys[0])); err != nil {
 			return nil, fmt.Errorf("gossip keys: %w", err)
@@ -196,7 +199,8 @@ func (g *Gossip) Run(ctx context.Context) error {
 	addr := ml.LocalNode().Address()
 	g.addr.Store(&addr)
 	if g.keyring == nil {
-		g.log.Warn("gossip is not encrypted and anybody who reaches its port can take part; set --cluster-key, or keep it in a private network")
+		g.log.Warn("gossip is not encrypted and anybody who reaches its port can take part; set --cluster-key, " +
+			"or keep it in a private network")
 	}
 	g.log.Info("gossip listens", "addr", addr, "node", g.name, "cluster", g.cfg.Cluster)
 	group, ctx := errgroup.WithContext(ctx)
@@ -357,11 +361,14 @@ func (g *Gossip) makeViewLocked(now time.Time) {
 		if n.msg == nil {
 			continue
 		}
-		out := regions.Node{NodeStatus: n.msg.status(), Alive: n.member, Heard: n.heard, RTT: n.rtt, Skew: n.skew.value()}
+		out := regions.Node{
+			NodeStatus: n.msg.status(), Alive: n.member, Heard: n.heard, RTT: n.rtt, Skew: n.skew.value(),
+		}
 		if name != g.name {
 			out.Flapping = n.damp.suppressed(now)
 			out.Silent = n.member && now.Sub(n.heard) > g.cfg.Silence
-			if c := n.msg.coordinate(); trusted && c != nil && c.Error < 0.8 && g.coords.GetCoordinate().IsCompatibleWith(c) {
+			if c := n.msg.coordinate(); trusted && c != nil && c.Error < 0.8 &&
+				g.coords.GetCoordinate().IsCompatibleWith(c) {
 				out.RTT = g.coords.DistanceTo(c)
 			}
 		}
@@ -383,12 +390,14 @@ func matters(a, b *regions.View) bool {
 	}
 	for i := range a.Places {
 		p, q := &a.Places[i], &b.Places[i]
-		if p.ID != q.ID || p.State.Duty != q.State.Duty || p.Primary != q.Primary || p.Ready != q.Ready || len(p.Nodes) != len(q.Nodes) {
+		if p.ID != q.ID || p.State.Duty != q.State.Duty || p.Primary != q.Primary || p.Ready != q.Ready ||
+			len(p.Nodes) != len(q.Nodes) {
 			return true
 		}
 		for j := range p.Nodes {
 			n, m := &p.Nodes[j], &q.Nodes[j]
-			if n.Name != m.Name || n.Ready() != m.Ready() || n.API != m.API || n.Cluster != m.Cluster || n.Writes != m.Writes {
+			if n.Name != m.Name || n.Ready() != m.Ready() || n.API != m.API || n.Cluster != m.Cluster ||
+				n.Writes != m.Writes {
 				return true
 			}
 		}

@@ -56,7 +56,9 @@ type wire struct {
 
 func (n *network) join(t *testing.T, side string) *wire {
 	t.Helper()
-	nt, err := memberlist.NewNetTransport(&memberlist.NetTransportConfig{BindAddrs: []string{"127.0.0.1"}, Logger: slog.NewLogLogger(slog.DiscardHandler, slog.LevelDebug)})
+	nt, err := memberlist.NewNetTransport(&memberlist.NetTransportConfig{
+		BindAddrs: []string{"127.0.0.1"}, Logger: slog.NewLogLogger(slog.DiscardHandler, slog.LevelDebug),
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -122,8 +124,10 @@ func (m *member) set(change func(*regions.NodeStatus)) {
 func start(t *testing.T, region regions.ID, change func(*Config)) *member {
 	t.Helper()
 	m := &member{registry: prometheus.NewRegistry(), status: regions.NodeStatus{
-		Point: geo.Point{Lat: 1, Lng: 2}, Health: regions.Healthy, API: "http://" + string(region) + ".example", Cluster: "10.0.0.1:7", Version: "test"}}
-	cfg := Config{Cluster: "test", Listen: "127.0.0.1:0", Region: region, Rejoin: 500 * time.Millisecond, Registerer: m.registry, quick: true,
+		Point: geo.Point{Lat: 1, Lng: 2}, Health: regions.Healthy, API: "http://" + string(region) + ".example",
+		Cluster: "10.0.0.1:7", Version: "test"}}
+	cfg := Config{Cluster: "test", Listen: "127.0.0.1:0", Region: region, Rejoin: 500 * time.Millisecond,
+		Registerer: m.registry, quick: true,
 		Status: func() regions.NodeStatus {
 			m.mu.Lock()
 			defer m.mu.Unlock()
@@ -183,14 +187,16 @@ func TestNodesLearnOfEachOther(t *testing.T) {
 	}
 	changed := a.Changed()
 	b.set(func(s *regions.NodeStatus) {
-		s.Health, s.Reason, s.Writes, s.Epoch, s.Position, s.Lag = regions.Unhealthy, "its disk", true, 7, 99, 3*time.Second
+		s.Health, s.Reason, s.Writes, s.Epoch, s.Position, s.Lag = regions.Unhealthy, "its disk", true, 7,
+			99, 3*time.Second
 	})
 	for _, m := range []*member{a, b, c, b2} {
 		eventually(t, string(m.View().Region)+" sees b change", func() bool {
 			p := m.View().Place("b")
 			i := slices.IndexFunc(p.Nodes, func(n regions.Node) bool { return n.Name == b.Name() })
 			n := p.Nodes[i]
-			return p.Ready == 1 && p.Primary && n.Reason == "its disk" && n.Epoch == 7 && n.Position == 99 && n.Lag == 3*time.Second && n.API == "http://b.example" && n.Version == "test"
+			return p.Ready == 1 && p.Primary && n.Reason == "its disk" && n.Epoch == 7 && n.Position == 99 &&
+				n.Lag == 3*time.Second && n.API == "http://b.example" && n.Version == "test"
 		})
 	}
 	<-changed
@@ -213,7 +219,8 @@ func TestNodesLearnOfEachOther(t *testing.T) {
 			}
 		}
 	}
-	if n, err := testutil.GatherAndCount(a.registry, "shortline_gossip_nodes", "shortline_region_rtt_seconds", "shortline_clock_skew_seconds"); err != nil || n < 10 {
+	if n, err := testutil.GatherAndCount(a.registry, "shortline_gossip_nodes", "shortline_region_rtt_seconds",
+		"shortline_clock_skew_seconds"); err != nil || n < 10 {
 		t.Errorf("metrics: %d, %v", n, err)
 	}
 }
@@ -229,8 +236,12 @@ func TestStrangersGetNowhere(t *testing.T) {
 	a := start(t, "a", func(c *Config) { c.Keys = []string{key} })
 	b := start(t, "b", func(c *Config) { c.Keys, c.Seeds = []string{key}, []string{a.Addr()} })
 	eventually(t, "they meet", func() bool { return a.ready() == "a:1 b:1" && b.ready() == "a:1 b:1" })
-	otherName := start(t, "x", func(c *Config) { c.Cluster, c.Keys, c.Seeds = "other", []string{key}, []string{a.Addr()} })
-	otherKey := start(t, "y", func(c *Config) { c.Keys, c.Seeds = []string{"another key, just as long"}, []string{a.Addr()} })
+	otherName := start(t, "x", func(c *Config) {
+		c.Cluster, c.Keys, c.Seeds = "other", []string{key}, []string{a.Addr()}
+	})
+	otherKey := start(t, "y", func(c *Config) {
+		c.Keys, c.Seeds = []string{"another key, just as long"}, []string{a.Addr()}
+	})
 	noKey := start(t, "z", seed(a))
 	eventually(t, "the stranger's name is noticed", func() bool { return a.refused("deployment") > 0 })
 	eventually(t, "the strangers' keys are noticed", func() bool { return a.refused("key") >= 2 })
@@ -241,7 +252,9 @@ func TestStrangersGetNowhere(t *testing.T) {
 	}
 	// The mutant: with the right name and key the very same node is let in.
 	if m := start(t, "x", func(c *Config) { c.Keys, c.Seeds = []string{key}, []string{a.Addr()} }); true {
-		eventually(t, "a friend gets in", func() bool { return m.ready() == "a:1 b:1 x:1" && a.ready() == "a:1 b:1 x:1" })
+		eventually(t, "a friend gets in", func() bool {
+			return m.ready() == "a:1 b:1 x:1" && a.ready() == "a:1 b:1 x:1"
+		})
 	}
 }
 
@@ -260,7 +273,9 @@ func TestKeysRotate(t *testing.T) {
 			epoch := uint64(i + 1)
 			m.set(func(s *regions.NodeStatus) { s.Epoch = epoch })
 			for _, o := range []*member{a, b} {
-				eventually(t, "news pass", func() bool { return o.View().Place(m.View().Region).Nodes[0].Epoch == epoch })
+				eventually(t, "news pass", func() bool {
+					return o.View().Place(m.View().Region).Nodes[0].Epoch == epoch
+				})
 			}
 		}
 	}
@@ -318,11 +333,15 @@ func TestPartitionHeals(t *testing.T) {
 		eventually(t, "all meet", func() bool { return m.ready() == "a:1 b:1 c:1" })
 	}
 	lan.cut(true)
-	eventually(t, "the sides lose each other", func() bool { return a.ready() == "a:1 b:1" && b.ready() == "a:1 b:1" && c.ready() == "c:1" })
+	eventually(t, "the sides lose each other", func() bool {
+		return a.ready() == "a:1 b:1" && b.ready() == "a:1 b:1" && c.ready() == "c:1"
+	})
 	c.set(func(s *regions.NodeStatus) { s.Epoch = 5 })
 	lan.cut(false)
 	for _, m := range all {
-		eventually(t, "all meet again", func() bool { return m.ready() == "a:1 b:1 c:1" && m.View().Place("c").Nodes[0].Epoch == 5 })
+		eventually(t, "all meet again", func() bool {
+			return m.ready() == "a:1 b:1 c:1" && m.View().Place("c").Nodes[0].Epoch == 5
+		})
 	}
 }
 
@@ -334,7 +353,8 @@ func TestRoundTripsAndClocks(t *testing.T) {
 	start(t, "c", func(c *Config) { c.transport, c.Seeds = lan.join(t, "right"), []string{a.Addr()} })
 	eventually(t, "c is found to be far and b near", func() bool {
 		near, far := a.View().Place("b"), a.View().Place("c")
-		return near != nil && far != nil && near.RTT > 0 && far.RTT > 20*time.Millisecond && far.RTT < 60*time.Millisecond && near.RTT < far.RTT/2
+		return near != nil && far != nil && near.RTT > 0 && far.RTT > 20*time.Millisecond &&
+			far.RTT < 60*time.Millisecond && near.RTT < far.RTT/2
 	})
 	_ = b
 }
@@ -408,7 +428,10 @@ func TestFlappingNodeIsNotUsed(t *testing.T) {
 		lan.cut(false)
 		eventually(t, "b is back", func() bool { p := a.View().Place("b"); return p.Nodes[0].Alive })
 	}
-	eventually(t, "b is not trusted", func() bool { n := a.View().Place("b").Nodes[0]; return n.Alive && n.Flapping && !n.Ready() })
+	eventually(t, "b is not trusted", func() bool {
+		n := a.View().Place("b").Nodes[0]
+		return n.Alive && n.Flapping && !n.Ready()
+	})
 	if b.ready() == "" {
 		t.Error("b does not trust itself")
 	}
@@ -428,7 +451,10 @@ func TestClockThatWentBack(t *testing.T) {
 	first.stop()
 	second := start(t, "b", func(c *Config) { c.Name, c.Seeds = "b/1", []string{a.Addr()} })
 	second.set(func(s *regions.NodeStatus) { s.Epoch = 2 })
-	eventually(t, "the earlier life is heard", func() bool { n := a.View().Place("b").Nodes[0]; return n.Epoch == 2 && n.Ready() })
+	eventually(t, "the earlier life is heard", func() bool {
+		n := a.View().Place("b").Nodes[0]
+		return n.Epoch == 2 && n.Ready()
+	})
 }
 
 func TestConfigFaults(t *testing.T) {
@@ -437,9 +463,11 @@ func TestConfigFaults(t *testing.T) {
 	if err := good.Validate(); err != nil {
 		t.Error(err)
 	}
-	bad := Config{Cluster: "", Listen: "x", Advertise: "y", Region: "R", Seeds: []string{"z", "h:0"}, Keys: []string{"k"}, Name: strings.Repeat("n", 200)}
+	bad := Config{Cluster: "", Listen: "x", Advertise: "y", Region: "R", Seeds: []string{"z", "h:0"},
+		Keys: []string{"k"}, Name: strings.Repeat("n", 200)}
 	err := bad.Validate()
-	for _, want := range []string{"deployment", "listen", "advertise", "region", `seed "z"`, `seed "h:0"`, "key 1", "Status", "name has more"} {
+	for _, want := range []string{"deployment", "listen", "advertise", "region", `seed "z"`, `seed "h:0"`, "key 1",
+		"Status", "name has more"} {
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("the faults %v do not name %s", err, want)
 		}
@@ -470,10 +498,15 @@ func TestConfigFaults(t *testing.T) {
 
 // TestStatusFitsIntoAPacket: the longest status that is sent fits, and comes out as it went in.
 func TestStatusFitsIntoAPacket(t *testing.T) {
-	s := regions.NodeStatus{Name: strings.Repeat("n", maxName), Region: "a234567890123456789012345678901b", Point: geo.Point{Lat: -89.123456789, Lng: -179.123456789}, Health: regions.Unhealthy,
-		Reason: strings.Repeat("r", 500), API: "https://" + strings.Repeat("a", 100), Cluster: strings.Repeat("c", 60), Admin: strings.Repeat("d", 60), Version: strings.Repeat("v", 80),
-		Load: 123456.7, Capacity: 1234567.8, Spill: 0.1234, Writes: true, Lag: time.Hour, Epoch: 1 << 60, Position: 1 << 63, Uncached: 0.33}
-	g, err := New(Config{Cluster: "c", Listen: "127.0.0.1:0", Region: "r", Status: func() regions.NodeStatus { return regions.NodeStatus{} }})
+	s := regions.NodeStatus{Name: strings.Repeat("n", maxName), Region: "a234567890123456789012345678901b",
+		Point: geo.Point{Lat: -89.123456789, Lng: -179.123456789}, Health: regions.Unhealthy,
+		Reason: strings.Repeat("r", 500), API: "https://" + strings.Repeat("a", 100), Cluster: strings.Repeat("c", 60),
+		Admin: strings.Repeat("d", 60), Version: strings.Repeat("v", 80),
+		Load: 123456.7, Capacity: 1234567.8, Spill: 0.1234, Writes: true, Lag: time.Hour, Epoch: 1 << 60,
+		Position: 1 << 63, Uncached: 0.33}
+	g, err := New(Config{Cluster: "c", Listen: "127.0.0.1:0", Region: "r", Status: func() regions.NodeStatus {
+		return regions.NodeStatus{}
+	}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -501,7 +534,9 @@ func FuzzDecodeMessage(f *testing.F) {
 	f.Add([]byte(`{"v":1,"b":1,"q":1,"n":"a","r":"b","la":1,"lo":2,"h":"healthy","c":[1,2,3,4,5,6,7,8]}`))
 	f.Add([]byte(`{"v":1,"b":1,"n":"a","r":"b","la":1e99}`))
 	f.Add([]byte(`[]`))
-	g, err := New(Config{Cluster: "c", Listen: "127.0.0.1:0", Region: "r", Status: func() regions.NodeStatus { return regions.NodeStatus{} }})
+	g, err := New(Config{Cluster: "c", Listen: "127.0.0.1:0", Region: "r", Status: func() regions.NodeStatus {
+		return regions.NodeStatus{}
+	}})
 	if err != nil {
 		f.Fatal(err)
 	}

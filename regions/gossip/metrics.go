@@ -23,7 +23,8 @@ type metrics struct {
 func newMetrics(r prometheus.Registerer, g *Gossip) *metrics {
 	m := &metrics{last: map[string]time.Time{}, hushed: map[string]int{},
 		refused: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "shortline_gossip_refused_total", Help: "What came by gossip and was not believed, by reason."}, []string{"reason"})}
+			Name: "shortline_gossip_refused_total", Help: "What came by gossip and was not believed, by reason."},
+			[]string{"reason"})}
 	for _, reason := range []string{"deployment", "key", "malformed", "name", "too-many", "coordinate"} {
 		m.refused.WithLabelValues(reason)
 	}
@@ -65,10 +66,13 @@ func (w logWriter) Write(b []byte) (int, error) {
 	switch {
 	case strings.Contains(line, "unacceptable label") || strings.Contains(line, "label header"):
 		w.g.metrics.refused.WithLabelValues("deployment").Inc()
-		w.g.metrics.warn(w.g.log, "a node of another deployment, or something else, talks to this node's gossip", "err", clip(line, 300))
-	case strings.Contains(line, "Decrypt packet failed") || strings.Contains(line, "o installed keys could decrypt") || strings.Contains(line, "is not encrypted"):
+		w.g.metrics.warn(w.g.log, "a node of another deployment, or something else, talks to this node's gossip",
+			"err", clip(line, 300))
+	case strings.Contains(line, "Decrypt packet failed") || strings.Contains(line, "o installed keys could decrypt") ||
+		strings.Contains(line, "is not encrypted"):
 		w.g.metrics.refused.WithLabelValues("key").Inc()
-		w.g.metrics.warn(w.g.log, "a node with another gossip key talks to this one; the key must be the same on all", "err", clip(line, 300))
+		w.g.metrics.warn(w.g.log, "a node with another gossip key talks to this one; the key must be the same on all",
+			"err", clip(line, 300))
 	default:
 		w.g.log.Debug("memberlist", "line", clip(line, 300))
 	}
@@ -76,12 +80,17 @@ func (w logWriter) Write(b []byte) (int, error) {
 }
 
 var (
-	descNodes = gauge.Desc("shortline_gossip_nodes", "Nodes known, by region and whether clients may be sent to them.", "of_region", "state")
-	descRTT   = gauge.Desc("shortline_region_rtt_seconds", "Estimated round trip from this node, by region.", "of_region")
-	descLoad  = gauge.Desc("shortline_region_load_ratio", "Part of the capacity in use, by region; 0 where none is set.", "of_region")
-	descSpill = gauge.Desc("shortline_region_spill_ratio", "Share of the nearest clients that are sent elsewhere, by region.", "of_region")
-	descSkew  = gauge.Desc("shortline_clock_skew_seconds", "Greatest difference between the clock of this node and of another.")
-	descView  = gauge.Desc("shortline_gossip_view_timestamp_seconds", "When the view was made.")
+	descNodes = gauge.Desc("shortline_gossip_nodes", "Nodes known, by region and whether clients may be sent to them.",
+		"of_region", "state")
+	descRTT = gauge.Desc("shortline_region_rtt_seconds", "Estimated round trip from this node, by region.",
+		"of_region")
+	descLoad = gauge.Desc("shortline_region_load_ratio",
+		"Part of the capacity in use, by region; 0 where none is set.", "of_region")
+	descSpill = gauge.Desc("shortline_region_spill_ratio",
+		"Share of the nearest clients that are sent elsewhere, by region.", "of_region")
+	descSkew = gauge.Desc("shortline_clock_skew_seconds",
+		"Greatest difference between the clock of this node and of another.")
+	descView = gauge.Desc("shortline_gossip_view_timestamp_seconds", "When the view was made.")
 )
 
 // tellView reads the view when it is asked.

@@ -34,7 +34,8 @@ func (g *Gossip) rejoin(ctx context.Context, ml *memberlist.Memberlist) error {
 			failures = 0
 		default:
 			if failures++; failures == 3 && g.alive.Load() <= 1 {
-				g.log.Warn("no seed answers; do they run, and are --deployment and the gossip key the same there?", "seeds", g.cfg.Seeds)
+				g.log.Warn("no seed answers; do they run, and are --deployment and the gossip key the same there?",
+					"seeds", g.cfg.Seeds)
 			}
 		}
 		wait := g.cfg.Rejoin/2 + rand.N(g.cfg.Rejoin/2+1)

@@ -66,15 +66,20 @@ func (m *message) newer(o *message) bool {
 
 // sameNews tells whether nothing has changed that others should know at once.
 func (m *message) sameNews(o *message) bool {
-	return m.Health == o.Health && m.API == o.API && m.Cluster == o.Cluster && m.Admin == o.Admin && m.Writes == o.Writes && m.Epoch == o.Epoch &&
+	return m.Health == o.Health && m.API == o.API && m.Cluster == o.Cluster && m.Admin == o.Admin &&
+		m.Writes == o.Writes && m.Epoch == o.Epoch &&
 		m.Lat == o.Lat && m.Lng == o.Lng && math.Abs(m.Spill-o.Spill) < 0.02 && (m.LagMS > 2000) == (o.LagMS > 2000)
 }
 
 func newMessage(s regions.NodeStatus, c *coordinate.Coordinate) *message {
 	m := &message{
-		Version: stateVersion, Name: s.Name, Region: s.Region, Lat: s.Point.Lat, Lng: s.Point.Lng, Health: s.Health, Reason: clip(s.Reason, maxReason),
-		API: s.API, Cluster: s.Cluster, Admin: s.Admin, Addrs: s.Addrs, Build: clip(s.Version, 40), Load: round(s.Load), Capacity: round(s.Capacity),
-		Spill: math.Round(s.Spill*10_000) / 10_000, Writes: s.Writes, LagMS: s.Lag.Milliseconds(), Epoch: s.Epoch, Position: s.Position,
+		Version: stateVersion, Name: s.Name, Region: s.Region, Lat: s.Point.Lat, Lng: s.Point.Lng, Health: s.Health,
+		Reason: clip(s.Reason, maxReason),
+		API:    s.API, Cluster: s.Cluster, Admin: s.Admin, Addrs: s.Addrs, Build: clip(s.Version, 40),
+		Load:     round(s.Load),
+		Capacity: round(s.Capacity),
+		Spill:    math.Round(s.Spill*10_000) / 10_000, Writes: s.Writes, LagMS: s.Lag.Milliseconds(), Epoch: s.Epoch,
+		Position: s.Position,
 		Uncached: math.Round(s.Uncached*100) / 100,
 	}
 	if c != nil {
@@ -102,7 +107,9 @@ func (m *message) encode() ([]byte, error) {
 		return nil, fmt.Errorf("encode the status of %s: %w", m.Name, err)
 	}
 	if len(b) > maxStatus {
-		return nil, fmt.Errorf("the status of %s has %d bytes, more than fit into a packet; use shorter addresses and names", m.Name, len(b))
+		return nil,
+			fmt.Errorf("the status of %s has %d bytes, more than fit into a packet; use shorter addresses and names",
+				m.Name, len(b))
 	}
 	return b, nil
 }
@@ -158,8 +165,10 @@ func printable(s string) bool {
 func (m *message) status() regions.NodeStatus {
 	return regions.NodeStatus{
 		Name: m.Name, Region: m.Region, Point: geo.Point{Lat: m.Lat, Lng: m.Lng}, Health: m.Health, Reason: m.Reason,
-		API: m.API, Cluster: m.Cluster, Admin: m.Admin, Addrs: m.Addrs, Version: m.Build, Load: m.Load, Capacity: m.Capacity, Spill: m.Spill,
-		Writes: m.Writes, Lag: time.Duration(min(m.LagMS, 1e12)) * time.Millisecond, Epoch: m.Epoch, Position: m.Position,
+		API: m.API, Cluster: m.Cluster, Admin: m.Admin, Addrs: m.Addrs, Version: m.Build, Load: m.Load,
+		Capacity: m.Capacity, Spill: m.Spill,
+		Writes: m.Writes, Lag: time.Duration(min(m.LagMS, 1e12)) * time.Millisecond, Epoch: m.Epoch,
+		Position: m.Position,
 		Uncached: m.Uncached,
 	}
 }
@@ -169,7 +178,8 @@ func (m *message) coordinate() *coordinate.Coordinate {
 	if len(m.Vec) == 0 {
 		return nil
 	}
-	c := &coordinate.Coordinate{Vec: make([]float64, len(m.Vec)), Height: float64(m.Height), Adjustment: float64(m.Adjust), Error: float64(m.Error)}
+	c := &coordinate.Coordinate{Vec: make([]float64, len(m.Vec)), Height: float64(m.Height),
+		Adjustment: float64(m.Adjust), Error: float64(m.Error)}
 	for i, x := range m.Vec {
 		c.Vec[i] = float64(x)
 	}

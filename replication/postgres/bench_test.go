@@ -21,7 +21,9 @@ func benchID(i int) shortline.StoreID { return shortline.StoreID(fmt.Sprintf("st
 // BenchmarkCommit commits batches of queue updates of stores far apart, each kept safe by fsync, from one goroutine and
 // from four.
 func BenchmarkCommit(b *testing.B) {
-	p := startServer(b, planet.PostgresConfig{Name: "bench", Settings: map[string]string{"shared_buffers": "256MB", "max_wal_size": "4GB"}})
+	p := startServer(b, planet.PostgresConfig{
+		Name: "bench", Settings: map[string]string{"shared_buffers": "256MB", "max_wal_size": "4GB"},
+	})
 	s := openStore(b, Config{Write: p.DSN(owner, newDatabase(b, p))})
 	for i := 0; i < benchStores; i += 1000 {
 		var items []replication.Item

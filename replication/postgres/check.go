@@ -22,7 +22,8 @@ type server struct {
 }
 
 func ask(ctx context.Context, of side, pool *pgxpool.Pool) (s server, err error) {
-	err = pool.QueryRow(ctx, "SELECT current_setting('server_version_num')::int, pg_is_in_recovery(), current_setting('synchronous_commit')").
+	err = pool.QueryRow(ctx, "SELECT current_setting('server_version_num')::int, pg_is_in_recovery(), "+
+		"current_setting('synchronous_commit')").
 		Scan(&s.version, &s.recovery, &s.sync)
 	if err != nil {
 		return s, explain(fmt.Sprintf("ask the %s what it is", of), err)
@@ -33,13 +34,15 @@ func ask(ctx context.Context, of side, pool *pgxpool.Pool) (s server, err error)
 // tooOld refuses a server that lacks what is used.
 func (s server) tooOld(of side) error {
 	if s.version < oldestServer {
-		return fmt.Errorf("the %s runs PostgreSQL %d: upgrade it to %d or newer", of, s.version/10000, oldestServer/10000)
+		return fmt.Errorf("the %s runs PostgreSQL %d: upgrade it to %d or newer",
+			of, s.version/10000, oldestServer/10000)
 	}
 	return nil
 }
 
 // errEmpty says that somebody has lost a database and made another one.
-var errEmpty = errors.New("the database is empty, and this deployment has had one: its agent copies that of another region once one is there; " +
+var errEmpty = errors.New("the database is empty, and this deployment has had one: its agent copies that of another " +
+	"region once one is there; " +
 	"if none is left, restore a backup")
 
 // checkPrimary checks where writes go, and migrates a schema that is missing or older.
@@ -91,7 +94,8 @@ func (s *Store) judge(is server) error {
 	case is.recovery && !s.cfg.Roams:
 		return errors.New("the DSN for writes points to a standby: let it point to the primary")
 	case is.sync != "on" && is.sync != "remote_apply" && s.cfg.Quorum != nil && s.cfg.Quorum():
-		return fmt.Errorf("synchronous_commit is %s, which does not wait for a standby's disk: take it out of the DSN for writes, or ALTER ROLE %s SET synchronous_commit = on", is.sync, s.writes.Config().ConnConfig.User)
+		return fmt.Errorf("synchronous_commit is %s, which does not wait for a standby's disk: take it out of the DSN "+
+			"for writes, or ALTER ROLE %s SET synchronous_commit = on", is.sync, s.writes.Config().ConnConfig.User)
 	case is.sync == "off":
 		s.cfg.Log.Warn("synchronous_commit is off: a crash of the server loses acknowledged writes")
 	}
@@ -102,7 +106,9 @@ func (s *Store) judge(is server) error {
 type behindError struct{ version int64 }
 
 func (e behindError) Error() string {
-	return fmt.Sprintf("the replica has schema %d, this program knows %d: check that it streams from the primary, that both DSNs name the same database, and that a node at the primary has migrated it", e.version, schemaVersion())
+	return fmt.Sprintf("the replica has schema %d, this program knows %d: check that it streams from the primary, "+
+		"that both DSNs name the same database, and that a node at the primary has migrated it", e.version,
+		schemaVersion())
 }
 
 // checkReplica checks where reads go, and waits until it has the schema, for a standby may be behind.
@@ -150,7 +156,8 @@ func (s *Store) checkSame(ctx context.Context) error {
 		}
 	}
 	if ids[0] != ids[1] {
-		return fmt.Errorf("the DSNs for writes and reads point to different deployments (%s and %s): let both name the same database, or build the replica anew", ids[0], ids[1])
+		return fmt.Errorf("the DSNs for writes and reads point to different deployments (%s and %s): "+
+			"let both name the same database, or build the replica anew", ids[0], ids[1])
 	}
 	return nil
 }
@@ -158,12 +165,15 @@ func (s *Store) checkSame(ctx context.Context) error {
 // rights lists what each role must be allowed to do, by table.
 var rights = map[side]map[string][]string{
 	primary: {
-		"control": {"SELECT", "UPDATE"}, "epochs": {"SELECT"}, "stores": {"SELECT", "INSERT", "UPDATE"}, "queues": {"SELECT", "INSERT", "UPDATE"},
-		"lines": {"SELECT", "INSERT", "UPDATE"}, "rollups": {"SELECT", "INSERT", "UPDATE"}, "keys": {"SELECT", "INSERT", "UPDATE"},
+		"control": {"SELECT", "UPDATE"}, "epochs": {"SELECT"}, "stores": {"SELECT", "INSERT", "UPDATE"},
+		"queues": {"SELECT", "INSERT", "UPDATE"},
+		"lines":  {"SELECT", "INSERT", "UPDATE"}, "rollups": {"SELECT", "INSERT", "UPDATE"},
+		"keys":    {"SELECT", "INSERT", "UPDATE"},
 		"changes": {"SELECT", "INSERT", "DELETE"}, "idempotency": {"SELECT", "INSERT", "DELETE"},
 		"floors": {"SELECT", "INSERT", "DELETE"},
 	},
-	replica: {"control": {"SELECT"}, "epochs": {"SELECT"}, "stores": {"SELECT"}, "queues": {"SELECT"}, "lines": {"SELECT"}, "rollups": {"SELECT"}, "keys": {"SELECT"}, "changes": {"SELECT"},
+	replica: {"control": {"SELECT"}, "epochs": {"SELECT"}, "stores": {"SELECT"}, "queues": {"SELECT"},
+		"lines": {"SELECT"}, "rollups": {"SELECT"}, "keys": {"SELECT"}, "changes": {"SELECT"},
 		"floors": {"SELECT"}},
 }
 
@@ -176,7 +186,8 @@ func checkRights(ctx context.Context, of side, pool *pgxpool.Pool) error {
 	}
 	var role string
 	var missing []string
-	err := pool.QueryRow(ctx, `SELECT current_user, coalesce(array_agg(p || ' on ' || t) FILTER (WHERE NOT has_table_privilege(t, p)), '{}')
+	err := pool.QueryRow(ctx,
+		`SELECT current_user, coalesce(array_agg(p || ' on ' || t) FILTER (WHERE NOT has_table_privilege(t, p)), '{}')
 		FROM unnest($1::text[], $2::text[]) AS u(t, p)`, tables, privileges).Scan(&role, &missing)
 	if err != nil {
 		return explain("look up the rights on the "+string(of), err)

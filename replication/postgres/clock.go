@@ -38,7 +38,8 @@ func skewNote(of side, ahead, give time.Duration) string {
 	if by-give <= maxSkew {
 		return ""
 	}
-	return fmt.Sprintf("this node's clock is %v %s that of the %s: ages and the times of updates are off by that; let both follow the same time servers (chrony, systemd-timesyncd)",
+	return fmt.Sprintf("this node's clock is %v %s that of the %s: ages and the times of updates are off by that; "+
+		"let both follow the same time servers (chrony, systemd-timesyncd)",
 		by.Round(100*time.Millisecond), word, of)
 }
 

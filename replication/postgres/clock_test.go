@@ -21,9 +21,12 @@ func TestClockSkewIsTold(t *testing.T) {
 		{0, ""},
 	} {
 		var text bytes.Buffer
-		openStore(t, Config{Write: dsn, Now: func() time.Time { return time.Now().Add(c.off) }, Log: slog.New(slog.NewTextHandler(&text, nil))})
+		openStore(t, Config{Write: dsn, Now: func() time.Time {
+			return time.Now().Add(c.off)
+		}, Log: slog.New(slog.NewTextHandler(&text, nil))})
 		told := strings.Contains(text.String(), "clock is")
-		if told != (c.want != "") || !strings.Contains(text.String(), c.want) || told && !strings.Contains(text.String(), "chrony") {
+		if told != (c.want != "") || !strings.Contains(text.String(), c.want) ||
+			told && !strings.Contains(text.String(), "chrony") {
 			t.Errorf("with a clock off by %v the log is %q, want %q", c.off, text.String(), c.want)
 		}
 	}
@@ -34,7 +37,8 @@ func TestSkewNote(t *testing.T) {
 	for _, c := range []struct {
 		ahead, give time.Duration
 		told        bool
-	}{{900 * time.Millisecond, 0, false}, {1100 * time.Millisecond, 0, true}, {-1100 * time.Millisecond, 0, true}, {3 * time.Second, 2500 * time.Millisecond, false}} {
+	}{{900 * time.Millisecond, 0, false}, {1100 * time.Millisecond, 0, true}, {-1100 * time.Millisecond, 0, true},
+		{3 * time.Second, 2500 * time.Millisecond, false}} {
 		if note := skewNote(replica, c.ahead, c.give); (note != "") != c.told {
 			t.Errorf("ahead by %v, give or take %v: %q", c.ahead, c.give, note)
 		}

@@ -23,12 +23,15 @@ const attempts = 8
 //
 // The token is the transaction's number. Whoever has seen this transaction has seen all that it saw, for that was
 // complete before it. Where a result shows what others have written, it is that of the newest change instead.
-func (s *Store) Commit(ctx context.Context, writes []replication.Write) ([]replication.Result, replication.Token, error) {
+func (s *Store) Commit(
+	ctx context.Context, writes []replication.Write,
+) ([]replication.Result, replication.Token, error) {
 	const doing = "commit"
 	for i := range writes {
 		for j := range writes[i].Items {
 			if !writes[i].Items[j].OneField() {
-				return nil, replication.Token{}, fmt.Errorf("%s: item %d of write %d has not exactly one of queue, put, delete and key", doing, j, i)
+				return nil, replication.Token{},
+					fmt.Errorf("%s: item %d of write %d has not exactly one of queue, put, delete and key", doing, j, i)
 			}
 		}
 	}
@@ -76,7 +79,9 @@ func inTheWay(err error) bool {
 
 // once tries to commit. caller is looked at until COMMIT is sent; ctx bounds everything. With recall, rows that memory has for this epoch (0: any) are
 // not read, and the error may be errOutdated.
-func (s *Store) once(caller, ctx context.Context, writes []replication.Write, recall bool, epoch uint64) (_ []replication.Result, _ replication.Token, err error) {
+func (s *Store) once(
+	caller, ctx context.Context, writes []replication.Write, recall bool, epoch uint64,
+) (_ []replication.Result, _ replication.Token, err error) {
 	conn, err := s.writes.Acquire(ctx)
 	if err != nil {
 		return nil, replication.Token{}, err
@@ -116,7 +121,8 @@ func (s *Store) once(caller, ctx context.Context, writes []replication.Write, re
 		return nil, replication.Token{}, err
 	}
 	if late := s.gate(c.epoch); late != nil {
-		return nil, replication.Token{}, fmt.Errorf("%w: it was committed too late to be acknowledged: %v", replication.ErrOutcomeUnknown, late)
+		return nil, replication.Token{}, fmt.Errorf("%w: it was committed too late to be acknowledged: %v",
+			replication.ErrOutcomeUnknown, late)
 	}
 	return c.results, token, nil
 }
@@ -126,7 +132,8 @@ func (s *Store) once(caller, ctx context.Context, writes []replication.Write, re
 func (s *Store) gate(epoch uint64) error {
 	allowed, err := s.cfg.Gate.Check()
 	if err == nil && allowed != 0 && allowed != epoch {
-		err = fmt.Errorf("%w: the database is in epoch %d, and writes may be acknowledged in epoch %d", replication.ErrNotPrimary, epoch, allowed)
+		err = fmt.Errorf("%w: the database is in epoch %d, and writes may be acknowledged in epoch %d",
+			replication.ErrNotPrimary, epoch, allowed)
 	}
 	return err
 }
@@ -225,7 +232,8 @@ func (c *commit) showsOthers() bool {
 	for i := range c.results {
 		for _, it := range c.results[i].Items {
 			if it.Status == replication.StatusUnchanged || it.Status == replication.StatusNotFound ||
-				it.Status == replication.StatusUnmet || it.Queue != nil && (!it.Queue.Applied || it.Queue.Notes != nil) {
+				it.Status == replication.StatusUnmet ||
+				it.Queue != nil && (!it.Queue.Applied || it.Queue.Notes != nil) {
 				return true
 			}
 		}

@@ -53,8 +53,10 @@ const (
 
 	sqlUpdateStores = `UPDATE stores s SET rev = u.rev, deleted = u.deleted, cell = NULLIF(u.cell, 0), body = u.body
 		FROM ` + unnestStores + ` WHERE s.id = u.id`
-	sqlInsertStores = `INSERT INTO stores (id, rev, deleted, cell, body) SELECT id, rev, deleted, NULLIF(cell, 0), body FROM ` + unnestStores
-	unnestStores    = "unnest($1::text[], $2::int8[], $3::bool[], $4::int8[], $5::text[]) AS u(id, rev, deleted, cell, body)"
+	sqlInsertStores = `INSERT INTO stores (id, rev, deleted, cell, body) SELECT id, rev, deleted, NULLIF(cell, ` +
+		`0), body FROM ` + unnestStores
+	unnestStores = "unnest($1::text[], $2::int8[], $3::bool[], $4::int8[], $5::text[]) AS u(id, rev, " +
+		"deleted, cell, body)"
 
 	sqlRollups = `INSERT INTO rollups AS r (store, hour, samples, sum, sumsq, min, max)
 		SELECT * FROM unnest($1::text[], $2::timestamptz[], $3::int8[], $4::int8[], $5::int8[], $6::int8[], $7::int8[])
@@ -63,22 +65,27 @@ const (
 
 	sqlUpdateKeys = `UPDATE keys k SET rev = u.rev, body = u.body
 		FROM unnest($1::text[], $2::int8[], $3::bytea[], $4::text[]) AS u(id, rev, hash, body) WHERE k.ID = u.id`
-	sqlInsertKeys = "INSERT INTO keys (id, rev, hash, body) SELECT * FROM unnest($1::text[], $2::int8[], $3::bytea[], $4::text[])"
+	sqlInsertKeys = "INSERT INTO keys (id, rev, hash, body) SELECT * FROM unnest($1::text[], $2::int8[], " +
+		"$3::bytea[], $4::text[])"
 
-	sqlDropAnswers = "DELETE FROM idempotency i USING unnest($1::bytea[], $2::bytea[]) AS u(scope, key) WHERE i.Scope = u.Scope AND i.key = u.key"
-	sqlAddAnswers  = `INSERT INTO idempotency (scope, key, body_hash, answer, at, expires)
+	sqlDropAnswers = "DELETE FROM idempotency i USING unnest($1::bytea[], $2::bytea[]) AS u(scope, " +
+		"key) WHERE i.Scope = u.Scope AND i.key = u.key"
+	sqlAddAnswers = `INSERT INTO idempotency (scope, key, body_hash, answer, at, expires)
 		SELECT scope, key, body_hash, answer, $5, expires FROM unnest($1::bytea[], $2::bytea[], $3::bytea[], $4::text[], $6::timestamptz[])
 		AS u(scope, key, body_hash, answer, expires)`
 
-	sqlChanges = `INSERT INTO changes (` + changeColumns + `) SELECT ` + changeValues + ` FROM unnest(` + changeArrays + `)
+	sqlChanges = `INSERT INTO changes (` + changeColumns + `) SELECT ` + changeValues + ` FROM unnest(` +
+		changeArrays + `)
 		WITH ORDINALITY AS u(kind, rev, subject, length, observed_at, queue_rev, hash, body, learned_s, n)`
 	changeColumns = "id, epoch, committed_at, kind, rev, subject, length, observed_at, queue_rev, hash, body, learned_s"
 	changeValues  = `n, $1, $2, kind, rev, subject, CASE kind WHEN 3 THEN length END, CASE kind WHEN 3 THEN observed_at END,
 		NULLIF(queue_rev, 0), NULLIF(hash, ''), NULLIF(body, ''), NULLIF(learned_s, 0)`
-	changeArrays = "$3::int2[], $4::int8[], $5::text[], $6::int4[], $7::timestamptz[], $8::int8[], $9::bytea[], $10::text[], $11::float8[]"
+	changeArrays = "$3::int2[], $4::int8[], $5::text[], $6::int4[], $7::timestamptz[], $8::int8[], $9::bytea[], " +
+		"$10::text[], $11::float8[]"
 
 	// Transactions without notes do without these.
-	sqlNotedChanges = `INSERT INTO changes (` + changeColumns + `, notes) SELECT ` + changeValues + `, NULLIF(notes, '') FROM unnest(` + changeArrays + `, $12::text[])
+	sqlNotedChanges = `INSERT INTO changes (` + changeColumns + `, notes) SELECT ` + changeValues +
+		`, NULLIF(notes, '') FROM unnest(` + changeArrays + `, $12::text[])
 		WITH ORDINALITY AS u(kind, rev, subject, length, observed_at, queue_rev, hash, body, learned_s, notes, n)`
 	sqlSetNotes = `INSERT INTO lines (store, body) SELECT * FROM unnest($1::text[], $2::text[])
 		ON CONFLICT (store) DO UPDATE SET body = excluded.body`
@@ -102,7 +109,9 @@ func (c *commit) plan(stores map[shortline.StoreID]*replication.PlanStore) {
 
 // storesByID are the stores of the plan in the order of locks.
 func (c *commit) storesByID() []*replication.PlanStore {
-	return slices.SortedFunc(maps.Values(c.b.Stores), func(r, o *replication.PlanStore) int { return cmp.Compare(r.ID, o.ID) })
+	return slices.SortedFunc(maps.Values(c.b.Stores), func(r, o *replication.PlanStore) int {
+		return cmp.Compare(r.ID, o.ID)
+	})
 }
 
 // load begins the transaction, locks every row that is wanted and reads them.
@@ -145,7 +154,8 @@ type wanted struct {
 }
 
 func wantedBy(writes []replication.Write) *wanted {
-	w := &wanted{map[shortline.StoreID]bool{}, map[shortline.StoreID]bool{}, map[shortline.StoreID]bool{}, map[shortline.KeyID]bool{}, map[replication.AnswerID]bool{}}
+	w := &wanted{map[shortline.StoreID]bool{}, map[shortline.StoreID]bool{}, map[shortline.StoreID]bool{},
+		map[shortline.KeyID]bool{}, map[replication.AnswerID]bool{}}
 	for i := range writes {
 		if k := writes[i].Idempotency; k != nil {
 			w.answers[replication.AnswerID{Scope: k.Scope, Key: k.Key}] = true
@@ -195,7 +205,8 @@ func (c *commit) scanQueues(rows pgx.Rows) error {
 	for rows.Next() {
 		r := &replication.PlanStore{Stored: true}
 		n := &r.Newest
-		err := rows.Scan((*string)(&r.ID), &r.Live, &r.ServiceS, &r.Queue.Rev, &length, &at, &hour, &n.Samples, &n.Sum, &n.SumSq, &n.Min, &n.Max,
+		err := rows.Scan((*string)(&r.ID), &r.Live, &r.ServiceS, &r.Queue.Rev, &length, &at, &hour, &n.Samples, &n.Sum,
+			&n.SumSq, &n.Min, &n.Max,
 			&r.Flow.Served, &r.Flow.BusyMS)
 		if err != nil {
 			return fmt.Errorf("queues: %w", err)
@@ -366,7 +377,8 @@ func (c *queueColumns) add(r *replication.PlanStore) {
 
 func (c *queueColumns) queue(q *pgx.Batch, stored bool) {
 	if len(c.ids) > 0 {
-		q.Queue(choose(stored, sqlUpdateQueues, sqlInsertQueues), c.ids, c.live, c.serviceS, c.revs, c.reported, c.lengths, c.at, c.hours,
+		q.Queue(choose(stored, sqlUpdateQueues, sqlInsertQueues), c.ids, c.live, c.serviceS, c.revs, c.reported,
+			c.lengths, c.at, c.hours,
 			c.samples, c.sums, c.sumsq, c.min, c.max, c.served, c.busy)
 	}
 }
@@ -394,7 +406,8 @@ func (c *commit) queueRollups(q *pgx.Batch) {
 	var samples, sums, sumsq, lo, hi []int64
 	for id, r := range c.b.Rollups {
 		ids, hours = append(ids, string(id.Store)), append(hours, id.Hour)
-		samples, sums, sumsq, lo, hi = append(samples, r.Samples), append(sums, r.Sum), append(sumsq, r.SumSq), append(lo, r.Min), append(hi, r.Max)
+		samples, sums, sumsq, lo, hi = append(samples, r.Samples), append(sums, r.Sum), append(sumsq, r.SumSq),
+			append(lo, r.Min), append(hi, r.Max)
 	}
 	if len(ids) > 0 {
 		q.Queue(sqlRollups, ids, hours, samples, sums, sumsq, lo, hi)
@@ -408,7 +421,8 @@ func (c *commit) queueKeys(q *pgx.Batch) {
 		var hashes [][]byte
 		for _, id := range slices.Sorted(maps.Keys(c.b.Keys)) {
 			if k := c.b.Keys[id]; k.Dirty && k.Stored == stored {
-				ids, revs, hashes, bodies = append(ids, string(id)), append(revs, int64(k.Rev)), append(hashes, k.Hash), append(bodies, k.Body)
+				ids, revs, hashes, bodies = append(ids, string(id)), append(revs, int64(k.Rev)), append(hashes, k.Hash),
+					append(bodies, k.Body)
 			}
 		}
 		if len(ids) > 0 {
@@ -457,10 +471,12 @@ func (c *commit) queueChanges(q *pgx.Batch) error {
 	}
 	var notes []string // nil: none of them has any
 	kinds, lengths, revs, queueRevs := make([]int16, n), make([]int32, n), make([]int64, n), make([]int64, n)
-	subjects, bodies, hashes, at, learned := make([]string, n), make([]string, n), make([][]byte, n), make([]time.Time, n), make([]float64, n)
+	subjects, bodies, hashes, at, learned := make([]string, n), make([]string, n), make([][]byte, n),
+		make([]time.Time, n), make([]float64, n)
 	for i := range c.b.Changes {
 		ch := &c.b.Changes[i]
-		kinds[i], revs[i], subjects[i], bodies[i], hashes[i] = int16(ch.Kind), int64(ch.Rev), ch.Subject, ch.Body, ch.Hash
+		kinds[i], revs[i], subjects[i], bodies[i], hashes[i] = int16(ch.Kind), int64(ch.Rev), ch.Subject,
+			ch.Body, ch.Hash
 		lengths[i], at[i], queueRevs[i] = int32(ch.Queue.Length), ch.Queue.UpdatedAt, int64(ch.QueueRev)
 		learned[i] = ch.Queue.LearnedS
 		if ch.Notes == nil {

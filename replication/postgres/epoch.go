@@ -92,17 +92,23 @@ func (e *Epoch) write(ctx context.Context, conn *pgx.Conn) (token replication.To
 	case now > e.Number:
 		return token, fmt.Errorf("%w: %d", ErrEpochPast, now)
 	case now == e.Number:
-		return token, conn.QueryRow(ctx, "SELECT xid::text::int8, ("+sqlInsertLSN+") FROM epochs WHERE epoch = $1", int64(now)).Scan(&token.XID, &token.LSN)
+		return token,
+			conn.QueryRow(ctx, "SELECT xid::text::int8, ("+sqlInsertLSN+") FROM epochs WHERE epoch = $1", int64(now)).
+				Scan(&token.XID, &token.LSN)
 	}
 	var fork any // a bigint has no room for NoFork
 	if e.Fork != replication.NoFork {
 		fork = int64(e.Fork)
 	}
 	q = pgx.Batch{}
-	q.Queue("INSERT INTO epochs (epoch, fork, began_at) VALUES ($1, '0/0'::pg_lsn + $2::int8::numeric, $3)", int64(e.Number), fork, e.At)
+	q.Queue("INSERT INTO epochs (epoch, fork, began_at) VALUES ($1, '0/0'::pg_lsn + $2::int8::numeric, $3)",
+		int64(e.Number), fork, e.At)
 	q.Queue("UPDATE control SET epoch = $1", int64(e.Number))
-	q.Queue(`INSERT INTO changes (id, epoch, committed_at, kind, rev, subject) VALUES (1, $1::int8, $2, $3, $1::int8, '') RETURNING xid::text::int8`,
-		int64(e.Number), e.At, int16(shortline.EpochBegun)).QueryRow(func(row pgx.Row) error { return row.Scan(&token.XID) })
+	q.Queue(`INSERT INTO changes (id, epoch, committed_at, kind, rev, subject) VALUES (1, $1::int8, $2, $3, $1::int8, `+
+		`'') RETURNING xid::text::int8`,
+		int64(e.Number), e.At, int16(shortline.EpochBegun)).QueryRow(func(row pgx.Row) error {
+		return row.Scan(&token.XID)
+	})
 	q.Queue(sqlCommit)
 	q.Queue(sqlInsertLSN).QueryRow(func(row pgx.Row) error { return row.Scan(&token.LSN) })
 	return token, conn.SendBatch(ctx, &q).Close()

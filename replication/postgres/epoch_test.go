@@ -60,7 +60,8 @@ func TestGate(t *testing.T) {
 				gate.epoch = c.epoch
 				gate.left.Store(c.checks)
 				_, _, err := s.Commit(context.Background(), write(item))
-				if !errors.Is(err, c.want) || errors.Is(err, replication.ErrNotPrimary) != (c.want == replication.ErrNotPrimary) {
+				if !errors.Is(err, c.want) ||
+					errors.Is(err, replication.ErrNotPrimary) != (c.want == replication.ErrNotPrimary) {
 					t.Errorf("Commit: %v, want %v", err, c.want)
 				}
 				rows, err := s.Rows(deadline(t), []shortline.StoreID{id})
@@ -92,7 +93,9 @@ func TestBeginEpoch(t *testing.T) {
 		token, err := BeginEpoch(context.Background(), dsn, Epoch{Number: 5, Fork: 4711})
 		done <- begun{token, err}
 	}()
-	eventually(t, "the new epoch waits for the commit", func() bool { return waits(t, watch, name, "Lock", "advisory") != 0 })
+	eventually(t, "the new epoch waits for the commit", func() bool {
+		return waits(t, watch, name, "Lock", "advisory") != 0
+	})
 	exec(t, open.conn, "COMMIT")
 	first := <-done
 	check(t, first.err)
@@ -100,7 +103,8 @@ func TestBeginEpoch(t *testing.T) {
 		t.Errorf("the epoch's first token is %+v, the one before it %+v", first.token, before)
 	}
 	changes := page(t, s, replication.Cursor{XID: before.XID + 1}).Changes
-	if len(changes) != 1 || changes[0].Kind != shortline.EpochBegun || changes[0].Epoch != 5 || changes[0].XID != first.token.XID {
+	if len(changes) != 1 || changes[0].Kind != shortline.EpochBegun || changes[0].Epoch != 5 ||
+		changes[0].XID != first.token.XID {
 		t.Errorf("the feed has %+v", changes)
 	}
 	again, err := BeginEpoch(deadline(t), dsn, Epoch{Number: 5})
@@ -114,7 +118,10 @@ func TestBeginEpoch(t *testing.T) {
 		t.Errorf("a later commit has %+v", token)
 	}
 	var forks int
-	check(t, watch.QueryRow(deadline(t), "SELECT count(*) FROM shortline.epochs WHERE epoch = 1 AND fork IS NULL OR epoch = 5 AND fork = '0/1267'").Scan(&forks))
+	check(t,
+		watch.QueryRow(deadline(t),
+			"SELECT count(*) FROM shortline.epochs WHERE epoch = 1 AND fork IS NULL OR epoch = 5 AND fork = '0/1267'").
+			Scan(&forks))
 	if forks != 2 {
 		t.Errorf("%d of 2 forks are recorded", forks)
 	}
@@ -129,7 +136,8 @@ func TestBeginEpoch(t *testing.T) {
 func TestNotPrimary(t *testing.T) {
 	p := startServer(t, planet.PostgresConfig{Name: "notprimary", NoFsync: true})
 	name := newDatabase(t, p)
-	s := openStore(t, Config{Write: p.DSN(owner, name), ConnectTimeout: 5 * time.Second, CommitTimeout: 5 * time.Second})
+	s := openStore(t,
+		Config{Write: p.DSN(owner, name), ConnectTimeout: 5 * time.Second, CommitTimeout: 5 * time.Second})
 	commitAll(t, s, put("x", "X"))
 	refuses := func(when string) {
 		t.Helper()
@@ -160,7 +168,8 @@ func TestNotPrimary(t *testing.T) {
 	refuses("while another transaction holds the row for too long")
 	exec(t, admin, "ROLLBACK")
 	exec(t, admin, "ALTER TABLE shortline.stores ADD CHECK (id <> 'y')")
-	if _, _, err := s.Commit(context.Background(), write(put("y", "Y"))); err == nil || errors.Is(err, replication.ErrNotPrimary) {
+	if _, _, err := s.Commit(context.Background(), write(put("y", "Y"))); err == nil ||
+		errors.Is(err, replication.ErrNotPrimary) {
 		t.Errorf("a write that is at fault itself: %v", err)
 	}
 	p.Kill()

@@ -37,13 +37,15 @@ func sqlState(err error) string {
 // later, or at another server, the same write may well succeed.
 func unavailable(err error) bool {
 	switch state := sqlState(err); {
-	case errors.Is(err, replication.ErrOutcomeUnknown), errors.Is(err, replication.ErrClosed), errors.Is(err, context.Canceled),
+	case errors.Is(err, replication.ErrOutcomeUnknown), errors.Is(err, replication.ErrClosed),
+		errors.Is(err, context.Canceled),
 		errors.Is(err, replication.ErrNotPrimary), errors.Is(err, errNoControl):
 		return false
 	case errors.As(err, new(*pgconn.ConnectError)):
 		return true
 	case state == "": // the connection broke, or time ran out
-		return errors.Is(err, context.DeadlineExceeded) || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) ||
+		return errors.Is(err, context.DeadlineExceeded) || errors.Is(err, io.EOF) ||
+			errors.Is(err, io.ErrUnexpectedEOF) ||
 			errors.As(err, new(net.Error)) || pgconn.SafeToRetry(err)
 	default:
 		return state == "25006" || // a standby, or fenced

@@ -23,10 +23,12 @@ func (s *Store) Fill(ctx context.Context, read func(add func(*replication.Plan) 
 	}
 	err := pgx.BeginFunc(ctx, s.writes, func(tx pgx.Tx) error {
 		var full bool
-		if _, err := tx.Exec(ctx, "SELECT set_config('statement_timeout', '0', true), pg_advisory_xact_lock($1)", lockEpoch); err != nil {
+		if _, err := tx.Exec(ctx, "SELECT set_config('statement_timeout', '0', true), pg_advisory_xact_lock($1)",
+			lockEpoch); err != nil {
 			return err
 		}
-		if err := tx.QueryRow(ctx, "SELECT EXISTS (SELECT FROM stores) OR EXISTS (SELECT FROM keys)").Scan(&full); err != nil {
+		if err := tx.QueryRow(ctx, "SELECT EXISTS (SELECT FROM stores) OR EXISTS (SELECT FROM keys)").
+			Scan(&full); err != nil {
 			return err
 		}
 		if full {
@@ -42,7 +44,8 @@ func (s *Store) Fill(ctx context.Context, read func(add func(*replication.Plan) 
 			for id, a := range p.Answers { // which are of different times here
 				scopes, keys, at = append(scopes, []byte(id.Scope)), append(keys, []byte(id.Key)), append(at, a.At)
 			}
-			q.Queue(`UPDATE idempotency i SET at = u.at FROM unnest($1::bytea[], $2::bytea[], $3::timestamptz[]) AS u(scope, key, at)
+			q.Queue(
+				`UPDATE idempotency i SET at = u.at FROM unnest($1::bytea[], $2::bytea[], $3::timestamptz[]) AS u(scope, key, at)
 				WHERE i.scope = u.scope AND i.key = u.key`, scopes, keys, at)
 			if err := tx.SendBatch(ctx, q).Close(); err != nil {
 				return fmt.Errorf("%d stores: %w", len(p.Stores), err)

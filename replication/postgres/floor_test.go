@@ -46,7 +46,8 @@ func TestFloor(t *testing.T) {
 		return head(t, s).Horizon >= ours.xid
 	})
 	if h := head(t, s); h.Horizon != ours.xid || seen("c") {
-		t.Errorf("the horizon is %d while transaction %d is open; c, of %d, is there: %t", h.Horizon, ours.xid, later.XID, seen("c"))
+		t.Errorf("the horizon is %d while transaction %d is open; c, of %d, is there: %t",
+			h.Horizon, ours.xid, later.XID, seen("c"))
 	}
 	ours.commit(put("b", "B"))
 	eventually(t, "the feed has b and c", func() bool { return seen("b") && seen("c") })

@@ -30,7 +30,8 @@ type Facts struct {
 }
 
 // inspected are the settings that Facts has.
-var inspected = []string{"synchronous_commit", "fsync", "full_page_writes", "wal_level", "wal_log_hints", "data_checksums", "max_connections", "superuser_reserved_connections",
+var inspected = []string{"synchronous_commit", "fsync", "full_page_writes", "wal_level", "wal_log_hints",
+	"data_checksums", "max_connections", "superuser_reserved_connections",
 	"max_slot_wal_keep_size", "shared_buffers", "hot_standby", "default_transaction_read_only"}
 
 // Inspect asks a server. dsn is that of any role of Shortline; what the role may not see is left out.
@@ -55,7 +56,8 @@ func Inspect(ctx context.Context, dsn string) (f Facts, err error) {
 	}
 	var now time.Time
 	asked := time.Now()
-	err = conn.QueryRow(ctx, "SELECT clock_timestamp(), current_setting('server_version_num')::int, pg_is_in_recovery()").
+	err = conn.QueryRow(ctx,
+		"SELECT clock_timestamp(), current_setting('server_version_num')::int, pg_is_in_recovery()").
 		Scan(&now, &f.Version, &f.Standby)
 	if err != nil {
 		return f, explain("ask the server at "+f.Addr, err)
@@ -73,19 +75,24 @@ func Inspect(ctx context.Context, dsn string) (f Facts, err error) {
 	if err != nil {
 		return f, explain("read the settings of "+f.Addr, err)
 	}
-	if _, err = pgx.ForEachRow(rows, []any{&name, &value}, func() error { f.Settings[name] = value; return nil }); err != nil {
+	if _, err = pgx.ForEachRow(rows, []any{&name, &value}, func() error {
+		f.Settings[name] = value
+		return nil
+	}); err != nil {
 		return f, explain("read the settings of "+f.Addr, err)
 	}
 	var oldest float64
 	// A client is a session with a database and a role: backend_type is hidden for those of other roles.
-	err = conn.QueryRow(ctx, `SELECT count(*), coalesce(max(extract(epoch FROM now() - xact_start)) FILTER (WHERE `+isWriter+`), 0)::float8
+	err = conn.QueryRow(ctx,
+		`SELECT count(*), coalesce(max(extract(epoch FROM now() - xact_start)) FILTER (WHERE `+isWriter+`), 0)::float8
 		FROM pg_stat_activity a WHERE datid IS NOT NULL AND usesysid IS NOT NULL`, lockEpoch).Scan(&f.Conns, &oldest)
 	if err != nil {
 		return f, explain("look at the sessions of "+f.Addr, err)
 	}
 	f.OldestWrite = time.Duration(oldest * float64(time.Second))
 	var held int64
-	rows, err = conn.Query(ctx, `SELECT slot_name, coalesce((CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_lsn() END) - restart_lsn, 0)::int8
+	rows, err = conn.Query(ctx,
+		`SELECT slot_name, coalesce((CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_lsn() END) - restart_lsn, 0)::int8
 		FROM pg_replication_slots WHERE NOT active AND restart_lsn IS NOT NULL`)
 	if err == nil {
 		_, err = pgx.ForEachRow(rows, []any{&name, &held}, func() error { f.Slots[name] = held; return nil })

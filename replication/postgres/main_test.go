@@ -68,7 +68,8 @@ func sharedServer(t testing.TB) host {
 		return lent(l)
 	}
 	shared.once.Do(func() {
-		shared.server, shared.err = planet.StartPostgres(context.Background(), planet.PostgresConfig{Name: "shared", NoFsync: true, Roles: []string{owner, hasty}})
+		shared.server, shared.err = planet.StartPostgres(context.Background(),
+			planet.PostgresConfig{Name: "shared", NoFsync: true, Roles: []string{owner, hasty}})
 	})
 	if shared.err != nil {
 		t.Fatal(shared.err)

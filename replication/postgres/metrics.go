@@ -10,12 +10,15 @@ func desc(name, help string, labels ...string) *prometheus.Desc {
 }
 
 var (
-	descConns    = desc("shortline_postgres_connections", "Connections to PostgreSQL, by server (primary or replica) and state.", "state")
+	descConns = desc("shortline_postgres_connections",
+		"Connections to PostgreSQL, by server (primary or replica) and state.", "state")
 	descMax      = desc("shortline_postgres_connections_max", "Connections that there may be at most.")
 	descAcquired = desc("shortline_postgres_acquires_total", "Times that a connection was asked for and given.")
 	descWaited   = desc("shortline_postgres_acquire_seconds_total", "Time spent waiting for a connection, in sum.")
-	descGivenUp  = desc("shortline_postgres_acquires_given_up_total", "Times that somebody's time ran out while waiting for a connection.")
-	descUsable   = desc("shortline_postgres_usable", "1 once the server has been reached and found fit; it may still fail later.")
+	descGivenUp  = desc("shortline_postgres_acquires_given_up_total",
+		"Times that somebody's time ran out while waiting for a connection.")
+	descUsable = desc("shortline_postgres_usable",
+		"1 once the server has been reached and found fit; it may still fail later.")
 )
 
 // Describe is part of prometheus.Collector.

@@ -44,7 +44,8 @@ func schemaVersion() int64 {
 
 // newerError says that the database is of a later version than this program.
 func newerError(version int64) error {
-	return fmt.Errorf("the database was written by a newer shortline (schema %d, this one knows %d): upgrade the binary or use another database; nothing was changed", version, schemaVersion())
+	return fmt.Errorf("the database was written by a newer shortline (schema %d, this one knows %d): "+
+		"upgrade the binary or use another database; nothing was changed", version, schemaVersion())
 }
 
 // Migrate brings the schema to the version that this program knows, as the role of the DSN, which has to be its owner.
@@ -108,7 +109,8 @@ func up(ctx context.Context, cc *pgx.ConnConfig, version int64, log *slog.Logger
 		return err
 	}
 	db := stdlib.OpenDB(*cc)
-	p, err := goose.NewProvider(goose.DialectPostgres, db, files, goose.WithTableName(schema+".migrations"), goose.WithDisableGlobalRegistry(true))
+	p, err := goose.NewProvider(goose.DialectPostgres, db, files, goose.WithTableName(schema+".migrations"),
+		goose.WithDisableGlobalRegistry(true))
 	if err != nil {
 		return errors.Join(err, db.Close())
 	}
@@ -127,9 +129,11 @@ type querier interface {
 // readVersion tells the version of the schema, 0 where there is none.
 func readVersion(ctx context.Context, q querier) (version int64, err error) {
 	var there bool
-	err = q.QueryRow(ctx, "SELECT EXISTS (SELECT FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace WHERE n.nspname = $1 AND c.relname = 'migrations')", schema).Scan(&there)
+	err = q.QueryRow(ctx, "SELECT EXISTS (SELECT FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace WHERE "+
+		"n.nspname = $1 AND c.relname = 'migrations')", schema).Scan(&there)
 	if err == nil && there {
-		err = q.QueryRow(ctx, "SELECT coalesce(max(version_id), 0) FROM "+schema+".migrations WHERE is_applied").Scan(&version)
+		err = q.QueryRow(ctx, "SELECT coalesce(max(version_id), 0) FROM "+schema+".migrations WHERE is_applied").
+			Scan(&version)
 	}
 	if err != nil {
 		return 0, explain("read the version of the schema", err)

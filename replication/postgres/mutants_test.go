@@ -48,7 +48,8 @@ var mutantsOfReads = []mutants.Mutant{
 	{
 		Name: "a floor leaves out transactions of ours that are open",
 		Edits: []mutants.Edit{
-			edit("floor.go", "q.Queue(sqlFloor,", `q.Queue(mutatedText(mutated, sqlFloor, "WHERE a.pid", "WHERE false AND a.pid"),`),
+			edit("floor.go", "q.Queue(sqlFloor,",
+				`q.Queue(mutatedText(mutated, sqlFloor, "WHERE a.pid", "WHERE false AND a.pid"),`),
 		},
 		Tests: map[string]string{"TestFloor": "while transaction", "TestFeedMissesNothing": "faults, the first:"},
 	},
@@ -89,8 +90,10 @@ var mutantsOfReads = []mutants.Mutant{
 
 var mutantsOfCommits = []mutants.Mutant{
 	{
-		Name:  "any empty database is taken",
-		Edits: []mutants.Edit{edit("check.go", "case version == 0 && s.cfg.Begun", "case !mutated && version == 0 && s.cfg.Begun")},
+		Name: "any empty database is taken",
+		Edits: []mutants.Edit{
+			edit("check.go", "case version == 0 && s.cfg.Begun", "case !mutated && version == 0 && s.cfg.Begun"),
+		},
 		Tests: map[string]string{"TestEmptyDatabaseOfAnOldDeployment": "an empty database is taken"},
 	},
 	{
@@ -101,7 +104,8 @@ var mutantsOfCommits = []mutants.Mutant{
 				`q.Queue(mutatedText(mutated, sqlLockRows, "FOR UPDATE", ""),`),
 			edit("recall.go", "if len(w.bodies) > 0 ||", "if mutated || len(w.bodies) > 0 ||"),
 		},
-		Tests: map[string]string{"TestContract/ConcurrentCommits": "_checks.go:", "TestContract/NotesStorm": "notes_checks.go:",
+		Tests: map[string]string{"TestContract/ConcurrentCommits": "_checks.go:",
+			"TestContract/NotesStorm":    "notes_checks.go:",
 			"TestContract/RacingWriters": "the number of winners"},
 	},
 	{
@@ -127,7 +131,8 @@ var mutantsOfCommits = []mutants.Mutant{
 	{
 		Name:  "what others wrote is shown with the token of this transaction",
 		Edits: []mutants.Edit{edit("commit.go", "|| c.showsOthers() {", "|| c.showsOthers() && !mutated {")},
-		Tests: map[string]string{"TestTokenOfWhatOthersWrote/too_old": "what it shows is of", "TestTokenOfWhatOthersWrote/closed": "what it shows is of"},
+		Tests: map[string]string{"TestTokenOfWhatOthersWrote/too_old": "what it shows is of",
+			"TestTokenOfWhatOthersWrote/closed": "what it shows is of"},
 	},
 	{
 		Name:  "a warning at COMMIT is ignored",

@@ -130,17 +130,27 @@ func TestOpenRefuses(t *testing.T) {
 	}{
 		{"no DSN", Config{}, "write postgres://role:password@host:5432/database"},
 		{"not a DSN", Config{Write: "postgres://a:" + secret + "@[::1:5/x?sslmode=never"}, "is not one of PostgreSQL"},
-		{"a DSN in words that is none", Config{Write: "host=a password='" + secret + "' sslmode=never"}, "is not one of PostgreSQL"},
-		{"wrong password", Config{Write: edit(func(u *url.URL) { u.User = url.UserPassword(owner, secret) })}, "check the role and password"},
+		{"a DSN in words that is none", Config{Write: "host=a password='" + secret + "' sslmode=never"},
+			"is not one of PostgreSQL"},
+		{"wrong password", Config{Write: edit(func(u *url.URL) { u.User = url.UserPassword(owner, secret) })},
+			"check the role and password"},
 		{"no such database", Config{Write: edit(func(u *url.URL) { u.Path = "/nowhere" })}, "create the database"},
 		{"nobody there", Config{Write: edit(func(u *url.URL) { u.Host = closed })}, "check that the server runs"},
-		{"no answer", Config{Write: edit(func(u *url.URL) { u.Host = silent.Addr().String() }), ConnectTimeout: 300 * time.Millisecond}, "context deadline exceeded: check that the server runs"},
-		{"no replica", Config{Write: good, Read: edit(func(u *url.URL) { u.Host = closed })}, "connect to the replica at " + closed},
-		{"newer", Config{Write: prepared(owner, "INSERT INTO shortline.migrations (version_id, is_applied) VALUES (99, true)")}, "written by a newer shortline (schema 99"},
+		{"no answer", Config{Write: edit(func(u *url.URL) { u.Host = silent.Addr().String() }),
+			ConnectTimeout: 300 * time.Millisecond}, "context deadline exceeded: check that the server runs"},
+		{"no replica", Config{Write: good, Read: edit(func(u *url.URL) { u.Host = closed })},
+			"connect to the replica at " + closed},
+		{"newer",
+			Config{
+				Write: prepared(owner, "INSERT INTO shortline.migrations (version_id, is_applied) VALUES (99, true)"),
+			}, "written by a newer shortline (schema 99"},
 		{"no rights on the schema", Config{Write: prepared(hasty)}, "lacks rights"},
-		{"too few rights", Config{Write: prepared(hasty, "GRANT USAGE ON SCHEMA shortline TO "+hasty, "GRANT SELECT ON ALL TABLES IN SCHEMA shortline TO "+hasty)},
+		{"too few rights",
+			Config{Write: prepared(hasty, "GRANT USAGE ON SCHEMA shortline TO "+hasty,
+				"GRANT SELECT ON ALL TABLES IN SCHEMA shortline TO "+hasty)},
 			"lacks rights (DELETE on shortline.changes"},
-		{"commits that wait for nobody", Config{Write: prepared(hasty), Quorum: func() bool { return true }}, "ALTER ROLE " + hasty + " SET synchronous_commit = on"},
+		{"commits that wait for nobody", Config{Write: prepared(hasty), Quorum: func() bool { return true }},
+			"ALTER ROLE " + hasty + " SET synchronous_commit = on"},
 		{"another deployment", Config{Write: good, Read: other}, "different deployments"},
 		{"may not migrate", Config{Write: p.DSN(hasty, newDatabase(t, p))}, "see grants.sql"},
 	} {
@@ -186,7 +196,9 @@ func TestGrants(t *testing.T) {
 	cfg.Owner = dsn["shortline_owner"]
 	s := openStore(t, cfg)
 	start := replication.Cursor{XID: head(t, s).Horizon}
-	w := write(put("x", "X"), length("x", 1), replication.Item{Queue: &shortline.QueueUpdate{ID: "x", ClosedUntil: new(time.Unix(9e9, 0))}}, replication.Item{Delete: "x"})
+	w := write(put("x", "X"), length("x", 1),
+		replication.Item{Queue: &shortline.QueueUpdate{ID: "x", ClosedUntil: new(time.Unix(9e9, 0))}},
+		replication.Item{Delete: "x"})
 	w[0].Idempotency = &replication.Idempotency{Key: "k", TTL: time.Hour}
 	_, _, err = s.Commit(deadline(t), w)
 	check(t, err)
@@ -202,8 +214,9 @@ func TestGrants(t *testing.T) {
 	check(t, s.Prune(deadline(t), time.Now().Add(time.Hour), time.Now().Add(2*time.Hour)))
 	for role, denied := range map[string][]string{
 		"shortline_writer": {"TRUNCATE shortline.stores", "DROP TABLE shortline.keys", "CREATE TABLE shortline.t ()"},
-		"shortline_reader": {"UPDATE shortline.control SET epoch = 9", "DELETE FROM shortline.changes", "INSERT INTO shortline.keys VALUES ('a', 1, '', '')"},
-		"shortline_owner":  {"CREATE ROLE more", "ALTER SYSTEM SET fsync = off"},
+		"shortline_reader": {"UPDATE shortline.control SET epoch = 9", "DELETE FROM shortline.changes",
+			"INSERT INTO shortline.keys VALUES ('a', 1, '', '')"},
+		"shortline_owner": {"CREATE ROLE more", "ALTER SYSTEM SET fsync = off"},
 	} {
 		conn, err := pgx.Connect(deadline(t), dsn[role])
 		check(t, err)
@@ -241,7 +254,8 @@ func TestStandby(t *testing.T) {
 	s := openStore(t, Config{Write: p.DSN(owner, name), Read: standby.DSN(owner, name)})
 	onPrimary := openStore(t, Config{Write: p.DSN(owner, name)})
 
-	if _, err := Open(deadline(t), Config{Write: standby.DSN(owner, name)}); err == nil || !strings.Contains(err.Error(), "let it point to the primary") {
+	if _, err := Open(deadline(t), Config{Write: standby.DSN(owner, name)}); err == nil ||
+		!strings.Contains(err.Error(), "let it point to the primary") {
 		t.Errorf("writes to a standby: %v", err)
 	}
 	start := replication.Cursor{XID: head(t, s).Horizon}
@@ -304,12 +318,14 @@ func TestStandby(t *testing.T) {
 	if st := standing(); !st.Follows || st.Replayed.IsZero() || st.Replayed.After(last.Replayed) {
 		t.Errorf("after a restart the standby says %+v, and said %+v", st, last)
 	}
-	if st, err := onPrimary.Standing(deadline(t)); err != nil || st != (replication.Standing{}) || page(t, onPrimary, cursor).Standing != st {
+	if st, err := onPrimary.Standing(deadline(t)); err != nil || st != (replication.Standing{}) ||
+		page(t, onPrimary, cursor).Standing != st {
 		t.Errorf("the primary says %+v, %v", st, err)
 	}
 
 	// Who has one connection needs it for reads.
-	if _, err := openStore(t, Config{Write: p.DSN(owner, name), ReadConns: 1}).Await(deadline(t), 0, time.Minute); err == nil {
+	if _, err := openStore(t, Config{Write: p.DSN(owner, name), ReadConns: 1}).Await(deadline(t), 0,
+		time.Minute); err == nil {
 		t.Error("the only connection for reads waits for the log")
 	}
 
@@ -340,7 +356,8 @@ func TestOpenMigratesAnOldDatabase(t *testing.T) {
 	p := sharedServer(t)
 	for version, more := range map[int64][]string{
 		2: nil,
-		3: {"UPDATE shortline.queues SET served = 100, busy_ms = 4000000", "UPDATE shortline.changes SET learned_s = 43.33 WHERE kind = 3"},
+		3: {"UPDATE shortline.queues SET served = 100, busy_ms = 4000000",
+			"UPDATE shortline.changes SET learned_s = 43.33 WHERE kind = 3"},
 	} {
 		t.Run(fmt.Sprint("schema ", version), func(t *testing.T) {
 			name := newDatabase(t, p)
@@ -353,10 +370,12 @@ func TestOpenMigratesAnOldDatabase(t *testing.T) {
 			cc.RuntimeParams["shortline.now"] = "2026-11-23T09:00:00Z"
 			check(t, up(deadline(t), cc, version, slog.New(slog.DiscardHandler)))
 			for _, sql := range append([]string{
-				`INSERT INTO shortline.stores VALUES ('a', 3, false, 1, '{"id":"a","name":"A","lat":1,"lng":2}'), ('gone', 2, true, NULL, '')`,
+				`INSERT INTO shortline.stores VALUES ('a', 3, false, 1, '{"id":"a","name":"A","lat":1,"lng":2}'), ` +
+					`('gone', 2, true, NULL, '')`,
 				`INSERT INTO shortline.queues (store, live, service_s, rev, length, observed_at, hour, samples, sum, sumsq, min, max)
 				VALUES ('a', true, 0, 7, 4, '2026-11-23T09:10:00Z', '2026-11-23T09:00:00Z', 1, 4, 16, 4, 4), ('gone', false, 0, 5, NULL, NULL, '2026-11-23T09:00:00Z', 0, 0, 0, 0, 0)`,
-				`INSERT INTO shortline.changes (id, epoch, committed_at, kind, rev, subject, length, observed_at) VALUES (1, 1, '2026-11-23T09:10:00Z', 3, 7, 'a', 4, '2026-11-23T09:10:00Z')`,
+				`INSERT INTO shortline.changes (id, epoch, committed_at, kind, rev, subject, length, ` +
+					`observed_at) VALUES (1, 1, '2026-11-23T09:10:00Z', 3, 7, 'a', 4, '2026-11-23T09:10:00Z')`,
 				`INSERT INTO shortline.idempotency VALUES ('s', 'k', decode(repeat('00', 32), 'hex'),
 				'[{"status":6,"queue":{"queue":{"Length":4,"UpdatedAt":"2026-11-23T09:10:00Z","Rev":7},"applied":true},"service_s":30}]', '2026-11-23T09:10:00Z', '2200-01-01')`,
 			}, more...) {
@@ -369,8 +388,11 @@ func TestOpenMigratesAnOldDatabase(t *testing.T) {
 			}
 			rows, err := s.Snapshot(deadline(t), "", 10)
 			check(t, err)
-			want := shortline.Queue{Length: 4, UpdatedAt: time.Date(2026, 11, 23, 9, 10, 0, 0, time.UTC), Rev: 7, LearnedS: learned}
-			if len(rows) != 2 || *rows[0].Queue != want || rows[0].Notes != nil || !rows[1].Deleted || rows[1].QueueRev != 5 {
+			want := shortline.Queue{
+				Length: 4, UpdatedAt: time.Date(2026, 11, 23, 9, 10, 0, 0, time.UTC), Rev: 7, LearnedS: learned,
+			}
+			if len(rows) != 2 || *rows[0].Queue != want || rows[0].Notes != nil || !rows[1].Deleted ||
+				rows[1].QueueRev != 5 {
 				t.Errorf("the rows are %+v", rows)
 			}
 			got := page(t, s, replication.Cursor{}).Changes
@@ -381,11 +403,13 @@ func TestOpenMigratesAnOldDatabase(t *testing.T) {
 			w[0].Idempotency = &replication.Idempotency{Scope: "s", Key: "k", TTL: time.Hour}
 			results, _, err := s.Commit(deadline(t), w)
 			check(t, err)
-			if q := results[0].Items[0].Queue; !results[0].Replayed || q.Queue.Length != 4 || !q.Applied || q.Notes != nil {
+			if q := results[0].Items[0].Queue; !results[0].Replayed || q.Queue.Length != 4 || !q.Applied ||
+				q.Notes != nil {
 				t.Errorf("a request of before is answered with %+v", results[0])
 			}
 			until := time.Now().Add(time.Hour)
-			res, _ := commitAll(t, s, length("a", 3), replication.Item{Queue: &shortline.QueueUpdate{ID: "a", ClosedUntil: &until}})
+			res, _ := commitAll(t, s, length("a", 3),
+				replication.Item{Queue: &shortline.QueueUpdate{ID: "a", ClosedUntil: &until}})
 			if q := res.Items[1].Queue; q.Queue.Rev != 8 || q.Queue.Length != 3 || q.Notes == nil {
 				t.Errorf("updates make %+v", q)
 			}

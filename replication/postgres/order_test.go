@@ -95,7 +95,8 @@ func TestRevDecides(t *testing.T) {
 	}
 	rows, err := s.Rows(deadline(t), []shortline.StoreID{"x"})
 	check(t, err)
-	if len(rows) != 1 || rows[0].Store.Name != "A" || rows[0].Rev != 2 || rows[0].Queue.Length != 2 || rows[0].Queue.Rev != 2 {
+	if len(rows) != 1 || rows[0].Store.Name != "A" || rows[0].Rev != 2 || rows[0].Queue.Length != 2 ||
+		rows[0].Queue.Rev != 2 {
 		t.Errorf("the store is %+v", rows)
 	}
 }
@@ -211,7 +212,9 @@ func TestEpoch(t *testing.T) {
 				}
 				done <- token
 			}()
-			eventually(t, "the commit waits", func() bool { return len(done) > 0 || waits(t, watch, name, "Lock", "advisory") != 0 })
+			eventually(t, "the commit waits", func() bool {
+				return len(done) > 0 || waits(t, watch, name, "Lock", "advisory") != 0
+			})
 			exec(t, admin, "COMMIT")
 			token := <-done
 			if ch := page(t, s, replication.Cursor{}).Changes; token.Epoch != 2 || ch[len(ch)-1].Epoch != 2 {
@@ -225,7 +228,8 @@ func TestEpoch(t *testing.T) {
 func waits(t testing.TB, conn *pgx.Conn, database, kind, event string) (pid int) {
 	t.Helper()
 	check(t, conn.QueryRow(deadline(t), `SELECT coalesce(max(pid), 0) FROM pg_stat_activity
-		WHERE datname = $1 AND wait_event_type = $2 AND wait_event = $3 AND usename = $4`, database, kind, event, owner).Scan(&pid))
+		WHERE datname = $1 AND wait_event_type = $2 AND wait_event = $3 AND usename = $4`, database, kind, event,
+		owner).Scan(&pid))
 	return pid
 }
 
@@ -275,7 +279,9 @@ func TestConcurrentCommits(t *testing.T) {
 						items = append(items, delta(id, 1))
 					}
 				}
-				w := replication.Write{Items: items, Idempotency: &replication.Idempotency{Key: fmt.Sprint(rng.IntN(20)), TTL: time.Hour}}
+				w := replication.Write{
+					Items: items, Idempotency: &replication.Idempotency{Key: fmt.Sprint(rng.IntN(20)), TTL: time.Hour},
+				}
 				if _, _, err := s.Commit(context.Background(), []replication.Write{w, {Items: items}}); err != nil {
 					t.Error(err)
 					return
@@ -299,9 +305,12 @@ func TestConcurrentCommits(t *testing.T) {
 		}
 	}
 	whole := page(t, s, start).Changes
-	same := slices.EqualFunc(live, whole, func(a, b shortline.Change) bool { return a.XID == b.XID && a.ID == b.ID && a.Rev == b.Rev })
+	same := slices.EqualFunc(live, whole, func(a, b shortline.Change) bool {
+		return a.XID == b.XID && a.ID == b.ID && a.Rev == b.Rev
+	})
 	if !same || len(whole) == 0 {
-		t.Errorf("what was read while it was written has %d changes, what was read afterwards %d", len(live), len(whole))
+		t.Errorf("what was read while it was written has %d changes, what was read afterwards %d",
+			len(live), len(whole))
 	}
 	checkRevs(t, whole)
 	if len(d.seen) > 0 {
@@ -348,14 +357,17 @@ func TestConcurrentCreation(t *testing.T) {
 		for w := range writers {
 			wg.Go(func() {
 				// In different orders, under different names, with one key for all.
-				ids := []shortline.StoreID{shortline.StoreID(fmt.Sprint("a", round)), shortline.StoreID(fmt.Sprint("b", round))}
+				ids := []shortline.StoreID{
+					shortline.StoreID(fmt.Sprint("a", round)), shortline.StoreID(fmt.Sprint("b", round)),
+				}
 				if w%2 == 0 {
 					slices.Reverse(ids)
 				}
 				name := fmt.Sprint("by ", w)
 				k := &replication.Idempotency{Scope: "s", Key: fmt.Sprint(round), TTL: time.Hour}
 				results, _, err := s.Commit(context.Background(), []replication.Write{
-					{Items: []replication.Item{put(ids[0], name), put(ids[1], name)}}, {Items: []replication.Item{length("nowhere", 1)}, Idempotency: k},
+					{Items: []replication.Item{put(ids[0], name), put(ids[1], name)}},
+					{Items: []replication.Item{length("nowhere", 1)}, Idempotency: k},
 				})
 				if err != nil {
 					t.Error(err)
@@ -395,7 +407,8 @@ func TestCancelledBeforeCommit(t *testing.T) {
 	}})
 	commitAll(t, s, put("x", "X"))
 	armed = true
-	if _, _, err := s.Commit(ctx, write(length("x", 1))); !errors.Is(err, context.Canceled) || errors.Is(err, replication.ErrOutcomeUnknown) {
+	if _, _, err := s.Commit(ctx, write(length("x", 1))); !errors.Is(err, context.Canceled) ||
+		errors.Is(err, replication.ErrOutcomeUnknown) {
 		t.Errorf("Commit: %v", err)
 	}
 	armed = false

@@ -68,7 +68,8 @@ func (s *Store) settle(ctx context.Context) error {
 		return explain("note which server has the database", err)
 	}
 	if foreign {
-		s.cfg.Log.Warn("the database was copied from another server, so it is a deployment of its own from now on: sessions of clients begin anew")
+		s.cfg.Log.Warn("the database was copied from another server, so it is a deployment of its own from now on: " +
+			"sessions of clients begin anew")
 	}
 	return nil
 }
@@ -89,9 +90,11 @@ func (s *Store) beginAnew(ctx context.Context, tx pgx.Tx) error {
 	q.Queue("UPDATE shortline.control SET pruned_xid = pg_current_xact_id(), pruned_id = 0")
 	if !s.cfg.Roams {
 		q.Queue("UPDATE shortline.control SET epoch = epoch + 1, deployment = gen_random_uuid()")
-		q.Queue("INSERT INTO shortline.epochs (epoch, fork, began_at) SELECT epoch, '0/0', $1 FROM shortline.control", now)
+		q.Queue("INSERT INTO shortline.epochs (epoch, fork, began_at) SELECT epoch, '0/0', $1 FROM shortline.control",
+			now)
 	}
-	q.Queue(`INSERT INTO shortline.changes (id, epoch, committed_at, kind, rev, subject) SELECT 1, epoch, $1, $2, epoch, '' FROM shortline.control`,
+	q.Queue(`INSERT INTO shortline.changes (id, epoch, committed_at, kind, rev, subject) SELECT 1, epoch, $1, $2, `+
+		`epoch, '' FROM shortline.control`,
 		now, int16(shortline.EpochBegun))
 	return tx.SendBatch(ctx, q).Close()
 }

@@ -19,7 +19,8 @@ func copyDatabase(t *testing.T, from host, name string, to host) (copied string)
 	check(t, err)
 	copied = newDatabase(t, to)
 	var said [2]bytes.Buffer
-	dump, restore := tools.Command("pg_dump", "--no-owner", from.DSN(owner, name)), tools.Command("psql", "-qX", "-v", "ON_ERROR_STOP=1", to.DSN(owner, copied))
+	dump, restore := tools.Command("pg_dump", "--no-owner", from.DSN(owner, name)),
+		tools.Command("psql", "-qX", "-v", "ON_ERROR_STOP=1", to.DSN(owner, copied))
 	dump.Stderr, restore.Stderr = &said[0], &said[1]
 	if restore.Stdin, err = dump.StdoutPipe(); err != nil {
 		t.Fatal(err)
@@ -56,7 +57,9 @@ func TestCopyOfAnotherServer(t *testing.T) {
 	} {
 		kind := c.kind
 		c.change()
-		for where, to := range map[string]host{"elsewhere": startServer(t, planet.PostgresConfig{NoFsync: true}), "beside": p} {
+		for where, to := range map[string]host{
+			"elsewhere": startServer(t, planet.PostgresConfig{NoFsync: true}), "beside": p,
+		} {
 			t.Run(kind+" "+where, func(t *testing.T) {
 				if where == "beside" && kind == "of a schema that did not note it" {
 					t.Skip("nothing tells it, and its numbers are good")
@@ -66,7 +69,9 @@ func TestCopyOfAnotherServer(t *testing.T) {
 					copied, err := Open(deadline(t), Config{Write: dsn})
 					check(t, err)
 					w := &witness{}
-					f := replication.NewFeed(copied, w, replication.FeedConfig{ForkOf: func(uint64) (uint64, bool) { return 0, true }}) // as a node without a control plane
+					f := replication.NewFeed(copied, w, replication.FeedConfig{ForkOf: func(uint64) (uint64, bool) {
+						return 0, true
+					}}) // as a node without a control plane
 					life, stop := context.WithCancel(t.Context())
 					done := make(chan error, 1)
 					go func() { done <- f.Run(life) }()

@@ -70,7 +70,9 @@ func (l *lonely) alone(t *testing.T, names string) {
 // length reads a queue as others see it, -1 for none.
 func (l *lonely) length(t *testing.T, id shortline.StoreID) (n int) {
 	t.Helper()
-	check(t, l.admin.QueryRow(deadline(t), "SELECT coalesce(max(length), -1) FROM shortline.queues WHERE store = $1", string(id)).Scan(&n))
+	check(t,
+		l.admin.QueryRow(deadline(t), "SELECT coalesce(max(length), -1) FROM shortline.queues WHERE store = $1",
+			string(id)).Scan(&n))
 	return n
 }
 
@@ -85,7 +87,10 @@ func (l *lonely) commit(s *Store, items ...replication.Item) <-chan error {
 
 func (l *lonely) waiting(t *testing.T, kind, event string) (pid int) {
 	t.Helper()
-	eventually(t, "the commit waits for "+event, func() bool { pid = waits(t, l.admin, l.name, kind, event); return pid != 0 })
+	eventually(t, "the commit waits for "+event, func() bool {
+		pid = waits(t, l.admin, l.name, kind, event)
+		return pid != 0
+	})
 	return pid
 }
 

@@ -36,7 +36,8 @@ func hidesLog(err error) bool {
 func (s *Store) tryLog(ctx context.Context, of side, pool *pgxpool.Pool) {
 	_, err := pool.Exec(ctx, "SELECT "+sqlBound+", "+sqlReplayed)
 	if hidesLog(err) {
-		s.cfg.Log.Info("the server does not tell the position of its log: Shortline does without", "server", of, "err", err)
+		s.cfg.Log.Info("the server does not tell the position of its log: Shortline does without",
+			"server", of, "err", err)
 		s.noLog.Store(true)
 	}
 }

@@ -19,7 +19,8 @@ func TestServerThatHidesItsLog(t *testing.T) {
 	p := startServer(t, planet.PostgresConfig{NoFsync: true, Output: log})
 	name := newDatabase(t, p)
 	admin := connect(t, p, name)
-	for _, f := range []string{"pg_current_wal_insert_lsn", "pg_last_wal_receive_lsn", "pg_last_wal_replay_lsn", "pg_last_xact_replay_timestamp", "pg_current_wal_lsn"} {
+	for _, f := range []string{"pg_current_wal_insert_lsn", "pg_last_wal_receive_lsn", "pg_last_wal_replay_lsn",
+		"pg_last_xact_replay_timestamp", "pg_current_wal_lsn"} {
 		exec(t, admin, "REVOKE EXECUTE ON FUNCTION "+f+" FROM PUBLIC")
 	}
 	s := openStore(t, Config{Write: p.DSN(owner, name)})

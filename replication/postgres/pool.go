@@ -41,7 +41,8 @@ func newPool(of side, dsn string, cfg Config, r *redial) (*pgxpool.Pool, error) 
 	// Where this process dies or is cut off, the server ends what it left open: an open transaction holds the feed.
 	milliseconds := strconv.FormatInt(max(limit.Milliseconds(), 1), 10)
 	settings := map[string]string{
-		"statement_timeout": milliseconds, "lock_timeout": milliseconds, "idle_in_transaction_session_timeout": "10s", "search_path": schema,
+		"statement_timeout": milliseconds, "lock_timeout": milliseconds, "idle_in_transaction_session_timeout": "10s",
+		"search_path":    schema,
 		"jit":            "off", // compiling costs a hundred times what any statement here does
 		"enable_seqscan": "off", "plan_cache_mode": "force_generic_plan",
 	}
@@ -70,7 +71,9 @@ func ping(ctx context.Context, of side, pool *pgxpool.Pool) error {
 	err := pool.Ping(ctx)
 	if err == nil && pool.Config().MaxConns > 1 {
 		err = pool.AcquireFunc(ctx, func(one *pgxpool.Conn) error {
-			return pool.AcquireFunc(ctx, func(other *pgxpool.Conn) error { return keepsSessions(ctx, one.Conn().PgConn(), other.Conn().PgConn()) })
+			return pool.AcquireFunc(ctx, func(other *pgxpool.Conn) error {
+				return keepsSessions(ctx, one.Conn().PgConn(), other.Conn().PgConn())
+			})
 		})
 	}
 	if err != nil {
@@ -84,7 +87,8 @@ func ping(ctx context.Context, of side, pool *pgxpool.Pool) error {
 func parse(of side, dsn string, cfg Config) (*pgxpool.Config, error) {
 	pc, err := pgxpool.ParseConfig(dsn)
 	if dsn == "" || err != nil {
-		return nil, fmt.Errorf("the DSN of the %s is not one of PostgreSQL: write postgres://role:password@host:5432/database, and special characters of the password as %%40", of)
+		return nil, fmt.Errorf("the DSN of the %s is not one of PostgreSQL: "+
+			"write postgres://role:password@host:5432/database, and special characters of the password as %%40", of)
 	}
 	pc.ConnConfig.ConnectTimeout = cfg.ConnectTimeout
 	if pc.ConnConfig.RuntimeParams["application_name"] == "" {

@@ -76,7 +76,9 @@ func (c Config) withDefaults() Config {
 			*n = 8
 		}
 	}
-	for d, value := range map[*time.Duration]time.Duration{&c.ConnectTimeout: 10 * time.Second, &c.CommitTimeout: 15 * time.Second, &c.ReadTimeout: 15 * time.Second} {
+	for d, value := range map[*time.Duration]time.Duration{
+		&c.ConnectTimeout: 10 * time.Second, &c.CommitTimeout: 15 * time.Second, &c.ReadTimeout: 15 * time.Second,
+	} {
 		if *d <= 0 {
 			*d = value
 		}
@@ -111,7 +113,9 @@ var _ replication.Store = (*Store)(nil)
 // Open connects to both servers, migrates a schema that is missing or older, and checks what writes and reads rest on. The
 // error is one line that names the remedy and no password.
 func Open(ctx context.Context, cfg Config) (_ *Store, err error) {
-	s := &Store{cfg: cfg.withDefaults(), faults: map[side]*atomic.Pointer[error]{primary: new(atomic.Pointer[error]), replica: new(atomic.Pointer[error])}}
+	s := &Store{cfg: cfg.withDefaults(), faults: map[side]*atomic.Pointer[error]{
+		primary: new(atomic.Pointer[error]), replica: new(atomic.Pointer[error]),
+	}}
 	defer func() {
 		if err != nil {
 			s.release()

@@ -118,7 +118,8 @@ func unreachable(err error) bool {
 	}
 	switch sqlState(err) {
 	case "":
-		return errors.Is(err, context.DeadlineExceeded) || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) ||
+		return errors.Is(err, context.DeadlineExceeded) || errors.Is(err, io.EOF) ||
+			errors.Is(err, io.ErrUnexpectedEOF) ||
 			errors.As(err, new(net.Error)) || errors.As(err, new(*pgconn.ConnectError))
 	case "57P01", "57P02", "57P03", "53300":
 		return true

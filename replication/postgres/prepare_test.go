@@ -35,7 +35,8 @@ func TestPatience(t *testing.T) {
 	}
 	s := openStore(t, Config{Write: dsn, Patient: true})
 	run(t, s)
-	if _, _, err := s.Commit(deadline(t), write(put("x", "X"))); !errors.Is(err, replication.ErrNotPrimary) || errors.Is(err, replication.ErrOutcomeUnknown) {
+	if _, _, err := s.Commit(deadline(t), write(put("x", "X"))); !errors.Is(err, replication.ErrNotPrimary) ||
+		errors.Is(err, replication.ErrOutcomeUnknown) {
 		t.Errorf("Commit: %v", err)
 	}
 	if _, err := s.Head(deadline(t)); err == nil {
@@ -86,7 +87,8 @@ func TestRoams(t *testing.T) {
 	standby, err := p.Standby(deadline(t), "roams-standby", planet.PostgresConfig{NoFsync: true})
 	check(t, err)
 	t.Cleanup(func() { check(t, standby.Stop()) })
-	if _, err := Open(deadline(t), Config{Write: standby.DSN(owner, name)}); err == nil || !strings.Contains(err.Error(), "standby") {
+	if _, err := Open(deadline(t), Config{Write: standby.DSN(owner, name)}); err == nil ||
+		!strings.Contains(err.Error(), "standby") {
 		t.Errorf("a store that does not roam opens on a standby: %v", err)
 	}
 	s := openStore(t, Config{Write: standby.DSN(owner, name), Roams: true, Patient: true})
@@ -103,7 +105,8 @@ func TestRoams(t *testing.T) {
 }
 
 func TestTooOld(t *testing.T) {
-	if err := (server{version: 140011}).tooOld(primary); err == nil || err.Error() != "the primary runs PostgreSQL 14: upgrade it to 15 or newer" {
+	if err := (server{version: 140011}).tooOld(primary); err == nil ||
+		err.Error() != "the primary runs PostgreSQL 14: upgrade it to 15 or newer" {
 		t.Error(err)
 	}
 	if err := (server{version: 150000}).tooOld(replica); err != nil {

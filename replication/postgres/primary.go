@@ -73,18 +73,20 @@ func (s *Store) Await(ctx context.Context, before uint64, d time.Duration) (at u
 	const sql = `SELECT coalesce((SELECT at FROM (SELECT CASE WHEN n = 0 OR pg_sleep($3)::text = '' THEN (CASE WHEN pg_is_in_recovery()
 		THEN coalesce(pg_last_wal_receive_lsn() - '0/0', 0) + coalesce(pg_last_wal_replay_lsn() - '0/0', 0)
 		ELSE pg_current_wal_insert_lsn() - '0/0' END)::int8 END AS at FROM generate_series(0, $2::int) AS n OFFSET 0) seen WHERE at <> $1 LIMIT 1), $1)`
-	err = s.read(ctx, "wait for the log", sql, []any{int64(before), int(d / look), look.Seconds()}, func(rows pgx.Rows) error {
-		if !rows.Next() {
-			return rows.Err()
-		}
-		return rows.Scan(&at)
-	})
+	err = s.read(ctx, "wait for the log", sql, []any{int64(before), int(d / look), look.Seconds()},
+		func(rows pgx.Rows) error {
+			if !rows.Next() {
+				return rows.Err()
+			}
+			return rows.Scan(&at)
+		})
 	return at, err
 }
 
 // Newest implements replication.Newest: the primary key leads to the change at once.
 func (s *Store) Newest(ctx context.Context) (t replication.Token, err error) {
-	const sql = "SELECT c.epoch, c.xid, h.lsn FROM (" + sqlHead + ") h, LATERAL (SELECT epoch, xid FROM changes ORDER BY xid DESC, id DESC LIMIT 1) c"
+	const sql = "SELECT c.epoch, c.xid, h.lsn FROM (" + sqlHead +
+		") h, LATERAL (SELECT epoch, xid FROM changes ORDER BY xid DESC, id DESC LIMIT 1) c"
 	err = s.read(ctx, "read the newest change", s.plain(sql), nil, func(rows pgx.Rows) error {
 		if rows.Next() {
 			return rows.Scan(&t.Epoch, &t.XID, &t.LSN)
@@ -112,11 +114,12 @@ func (s *Store) Wrote(ctx context.Context, epoch, xid uint64) (wrote bool, err e
 
 // Deployment is an id that was made with the database; "" while no server has been reached.
 func (s *Store) Deployment(ctx context.Context) (id string, err error) {
-	err = s.read(ctx, "read the id of the deployment", "SELECT deployment::text FROM control WHERE one", nil, func(rows pgx.Rows) error {
-		if !rows.Next() {
-			return errors.Join(rows.Err(), errNoControl)
-		}
-		return rows.Scan(&id)
-	})
+	err = s.read(ctx, "read the id of the deployment", "SELECT deployment::text FROM control WHERE one", nil,
+		func(rows pgx.Rows) error {
+			if !rows.Next() {
+				return errors.Join(rows.Err(), errNoControl)
+			}
+			return rows.Scan(&id)
+		})
 	return id, err
 }

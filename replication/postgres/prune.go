@@ -20,7 +20,8 @@ const (
 		WHERE xid < greatest(` + sqlXMin + `, ` + sqlNewestFloor + `) ORDER BY xid, id LIMIT $2`
 	sqlDropChanges = "DELETE FROM changes WHERE (xid, id) <= ($1, $2)"
 	sqlNotePruned  = "UPDATE control SET pruned_xid = $1, pruned_id = $2 WHERE (pruned_xid, pruned_id) < ($1, $2)"
-	sqlDropFloors  = "DELETE FROM floors WHERE below IN (SELECT below FROM floors ORDER BY below DESC OFFSET 1 LIMIT $1)"
+	sqlDropFloors  = "DELETE FROM floors WHERE below IN (SELECT below FROM floors ORDER BY below DESC " +
+		"OFFSET 1 LIMIT $1)"
 	// Whoever holds a row's lock drops it, or has a use for it.
 	sqlDropExpired = `DELETE FROM idempotency WHERE (scope, key) IN
 		(SELECT scope, key FROM idempotency WHERE expires <= $1 ORDER BY expires LIMIT $2 FOR UPDATE SKIP LOCKED)`
@@ -34,7 +35,8 @@ func (s *Store) Prune(ctx context.Context, changesBefore, now time.Time) error {
 		doing string
 		once  func(ctx context.Context, tx pgx.Tx) (more bool, err error)
 	}{
-		{"prune changes", func(ctx context.Context, tx pgx.Tx) (bool, error) { return s.pruneChanges(ctx, tx, changesBefore) }},
+		{"prune changes",
+			func(ctx context.Context, tx pgx.Tx) (bool, error) { return s.pruneChanges(ctx, tx, changesBefore) }},
 		{"prune floors", func(ctx context.Context, tx pgx.Tx) (bool, error) {
 			tag, err := tx.Exec(ctx, sqlDropFloors, pruneChunk)
 			return tag.RowsAffected() == pruneChunk, err
@@ -60,7 +62,9 @@ func (s *Store) Prune(ctx context.Context, changesBefore, now time.Time) error {
 	return nil
 }
 
-func (s *Store) pruneOnce(ctx context.Context, once func(context.Context, pgx.Tx) (bool, error)) (more bool, err error) {
+func (s *Store) pruneOnce(
+	ctx context.Context, once func(context.Context, pgx.Tx) (bool, error),
+) (more bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, s.cfg.ReadTimeout)
 	defer cancel()
 	err = pgx.BeginTxFunc(ctx, s.writes, pgx.TxOptions{IsoLevel: pgx.ReadCommitted}, func(tx pgx.Tx) error {

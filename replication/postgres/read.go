@@ -111,7 +111,8 @@ type headRow struct {
 
 // columns are what to scan into.
 func (r *headRow) columns() []any {
-	return []any{&r.Epoch, &r.pruned.XID, &r.pruned.ID, &r.Horizon, &r.XMax, &r.oldest, &r.LSN, &r.Server, &r.follows, &r.replayed}
+	return []any{&r.Epoch, &r.pruned.XID, &r.pruned.ID, &r.Horizon, &r.XMax, &r.oldest, &r.LSN, &r.Server,
+		&r.follows, &r.replayed}
 }
 
 func (r *headRow) standing() (s replication.Standing) {
@@ -142,7 +143,8 @@ func (s *Store) Snapshot(ctx context.Context, after shortline.StoreID, limit int
 
 // Splits implements replication.Splitter from what ANALYZE has noted; where it has not run there are none.
 func (s *Store) Splits(ctx context.Context, n int) (splits []shortline.StoreID, err error) {
-	const sql = `SELECT unnest(histogram_bounds::text::text[]) FROM pg_stats WHERE schemaname = '` + schema + `' AND tablename = 'stores' AND attname = 'id'`
+	const sql = `SELECT unnest(histogram_bounds::text::text[]) FROM pg_stats WHERE schemaname = '` + schema +
+		`' AND tablename = 'stores' AND attname = 'id'`
 	var bounds []shortline.StoreID
 	err = s.read(ctx, "look for parts of a snapshot", sql, nil, func(rows pgx.Rows) error {
 		bounds = nil
@@ -203,7 +205,8 @@ func scanRow(rows pgx.Rows) (r replication.Row, err error) {
 	var at *time.Time
 	var flow shortline.Flow
 	var notes *string
-	if err := rows.Scan(&id, &r.Rev, &r.Deleted, &body, &r.QueueRev, &length, &at, &flow.Served, &flow.BusyMS, &notes); err != nil {
+	if err := rows.Scan(&id, &r.Rev, &r.Deleted, &body, &r.QueueRev, &length, &at, &flow.Served, &flow.BusyMS,
+		&notes); err != nil {
 		return r, fmt.Errorf("store %q: %w", id, err)
 	}
 	if r.Notes, err = decodeNotes(id, notes); err != nil {
@@ -216,7 +219,9 @@ func scanRow(rows pgx.Rows) (r replication.Row, err error) {
 		}
 	}
 	if length != nil && at != nil { // else never reported, or gone with the store
-		r.Queue = &shortline.Queue{Length: int(*length), UpdatedAt: at.UTC(), Rev: r.QueueRev, LearnedS: flow.ServiceS()}
+		r.Queue = &shortline.Queue{
+			Length: int(*length), UpdatedAt: at.UTC(), Rev: r.QueueRev, LearnedS: flow.ServiceS(),
+		}
 	}
 	return r, nil
 }
@@ -305,31 +310,33 @@ func (s *Store) page(
 	ctx context.Context, sql string, after replication.Cursor, limit int,
 ) (page replication.Page, head *headRow, err error) {
 	limit = max(limit, 1)
-	err = s.read(ctx, "read changes", s.plain(sql), []any{after.XID, int64(after.ID), limit + 1}, func(rows pgx.Rows) error {
-		page = replication.Page{}
-		row := newChangeRow()
-		head = &row.first
-		for rows.Next() {
-			ch, err := row.scan(rows)
-			page.Head, page.Standing = head.Head, head.standing()
-			pruned := head.pruned
-			switch {
-			case err != nil:
-				return err
-			case after.XID < pruned.XID || after.XID == pruned.XID && after.ID < pruned.ID:
-				return fmt.Errorf("%w: asked for what comes after (%d, %d), kept is what comes after (%d, %d)", replication.ErrPruned, after.XID, after.ID, pruned.XID, pruned.ID)
-			case ch == nil: // no change, only the head
-			case len(page.Changes) == limit:
-				page.More = true
-			default:
-				page.Changes = append(page.Changes, *ch)
+	err = s.read(ctx, "read changes", s.plain(sql), []any{after.XID, int64(after.ID), limit + 1},
+		func(rows pgx.Rows) error {
+			page = replication.Page{}
+			row := newChangeRow()
+			head = &row.first
+			for rows.Next() {
+				ch, err := row.scan(rows)
+				page.Head, page.Standing = head.Head, head.standing()
+				pruned := head.pruned
+				switch {
+				case err != nil:
+					return err
+				case after.XID < pruned.XID || after.XID == pruned.XID && after.ID < pruned.ID:
+					return fmt.Errorf("%w: asked for what comes after (%d, %d), kept is what comes after (%d, %d)",
+						replication.ErrPruned, after.XID, after.ID, pruned.XID, pruned.ID)
+				case ch == nil: // no change, only the head
+				case len(page.Changes) == limit:
+					page.More = true
+				default:
+					page.Changes = append(page.Changes, *ch)
+				}
 			}
-		}
-		if rows.Err() == nil && page.Head.Epoch == 0 {
-			return errNoControl
-		}
-		return nil
-	})
+			if rows.Err() == nil && page.Head.Epoch == 0 {
+				return errNoControl
+			}
+			return nil
+		})
 	if err != nil {
 		return replication.Page{}, nil, err
 	}
@@ -356,7 +363,8 @@ type changeRow struct {
 
 func newChangeRow() *changeRow {
 	r := &changeRow{}
-	own := []any{&r.xid, &r.id, &r.epoch, &r.kind, &r.rev, &r.committed, &r.subject, &r.length, &r.observed, &r.queueRev, &r.hash, &r.body, &r.learned, &r.notes}
+	own := []any{&r.xid, &r.id, &r.epoch, &r.kind, &r.rev, &r.committed, &r.subject, &r.length, &r.observed,
+		&r.queueRev, &r.hash, &r.body, &r.learned, &r.notes}
 	r.whole = append(append(r.first.columns(), &r.first.waiting), own...)
 	r.rest = append(make([]any, len(r.whole)-len(own)), own...)
 	return r
@@ -371,14 +379,17 @@ func (r *changeRow) scan(rows pgx.Rows) (*shortline.Change, error) {
 	if err := rows.Scan(into...); err != nil || !r.xid.Valid {
 		return nil, err
 	}
-	ch := &shortline.Change{XID: r.xid.Uint64, ID: uint64(r.id.Int64), Epoch: uint64(r.epoch.Int64), Kind: shortline.ChangeKind(r.kind.Int16),
-		Rev: uint64(r.rev.Int64), Subject: r.subject.String, At: r.committed.Time.UTC()}
+	ch := &shortline.Change{XID: r.xid.Uint64, ID: uint64(r.id.Int64), Epoch: uint64(r.epoch.Int64),
+		Kind: shortline.ChangeKind(r.kind.Int16),
+		Rev:  uint64(r.rev.Int64), Subject: r.subject.String, At: r.committed.Time.UTC()}
 	switch ch.Kind {
 	case shortline.QueueSet:
 		if !r.length.Valid || !r.observed.Valid {
 			return nil, fmt.Errorf("change (%d, %d) of the queue of store %s has no queue", ch.XID, ch.ID, ch.Subject)
 		}
-		ch.Queue = &shortline.Queue{Length: int(r.length.Int32), UpdatedAt: r.observed.Time.UTC(), Rev: ch.Rev, LearnedS: r.learned.Float64}
+		ch.Queue = &shortline.Queue{
+			Length: int(r.length.Int32), UpdatedAt: r.observed.Time.UTC(), Rev: ch.Rev, LearnedS: r.learned.Float64,
+		}
 		if ch.Rev == 0 {
 			ch.Queue = &shortline.Queue{} // nothing but notes
 		}
@@ -412,18 +423,19 @@ func (r *changeRow) scan(rows pgx.Rows) (*shortline.Change, error) {
 // Rollups implements replication.Store. A deleted store keeps its hours.
 func (s *Store) Rollups(ctx context.Context, id shortline.StoreID, from, to time.Time) ([]replication.Rollup, error) {
 	var out []replication.Rollup
-	err := s.read(ctx, "read rollups", sqlReadRollups, []any{string(id), ceilHour(from), ceilHour(to)}, func(rows pgx.Rows) error {
-		out = nil
-		for rows.Next() {
-			var u replication.Rollup
-			if err := rows.Scan(&u.Hour, &u.Samples, &u.Sum, &u.SumSq, &u.Min, &u.Max); err != nil {
-				return fmt.Errorf("store %s: %w", id, err)
+	err := s.read(ctx, "read rollups", sqlReadRollups, []any{string(id), ceilHour(from), ceilHour(to)},
+		func(rows pgx.Rows) error {
+			out = nil
+			for rows.Next() {
+				var u replication.Rollup
+				if err := rows.Scan(&u.Hour, &u.Samples, &u.Sum, &u.SumSq, &u.Min, &u.Max); err != nil {
+					return fmt.Errorf("store %s: %w", id, err)
+				}
+				u.Hour = u.Hour.UTC()
+				out = append(out, u)
 			}
-			u.Hour = u.Hour.UTC()
-			out = append(out, u)
-		}
-		return nil
-	})
+			return nil
+		})
 	if err != nil {
 		return nil, err
 	}

@@ -40,7 +40,9 @@ const (
 // take hands over the rows of the stores, if it has all of them. since is when the connection was known to be open: it is to the server as that
 // was then, and what was committed earlier may have been lost in a restore. epoch is the one to write in; 0: any. The rows belong to the caller, and
 // are forgotten unless keep gets them back.
-func (m *memory) take(ids map[shortline.StoreID]bool, since time.Time, epoch uint64) (map[shortline.StoreID]*replication.PlanStore, uint64) {
+func (m *memory) take(
+	ids map[shortline.StoreID]bool, since time.Time, epoch uint64,
+) (map[shortline.StoreID]*replication.PlanStore, uint64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.read > 0 {
@@ -191,7 +193,8 @@ func (c *commit) queueRecalled(q *pgx.Batch) error {
 		u.add(r)
 		learned, places = append(learned, r.Queue.LearnedS), append(places, place[string(r.ID)])
 	}
-	q.Queue(sqlRecalled, int64(c.epoch), c.b.Now, u.ids, u.serviceS, u.revs, u.lengths, u.at, u.hours, u.samples, u.sums, u.sumsq, u.min, u.max,
+	q.Queue(sqlRecalled, int64(c.epoch), c.b.Now, u.ids, u.serviceS, u.revs, u.lengths, u.at, u.hours, u.samples,
+		u.sums, u.sumsq, u.min, u.max,
 		u.served, u.busy, learned, places)
 	c.queueRollups(q)
 	return c.queueAnswers(q)

@@ -14,7 +14,9 @@ import (
 // recalls is how many transactions of a store with a single connection have begun with rows from memory.
 func recalls(t *testing.T, s *Store) (n int) {
 	t.Helper()
-	check(t, s.writes.QueryRow(deadline(t), "SELECT coalesce(sum(generic_plans + custom_plans), 0) FROM pg_prepared_statements WHERE statement LIKE 'WITH written%'").Scan(&n))
+	check(t,
+		s.writes.QueryRow(deadline(t), "SELECT coalesce(sum(generic_plans + custom_plans), "+
+			"0) FROM pg_prepared_statements WHERE statement LIKE 'WITH written%'").Scan(&n))
 	return n
 }
 
@@ -36,7 +38,8 @@ func TestRecall(t *testing.T) {
 	commitAll(t, mine, put("x", "X"))
 	for want := 1; want <= 5; want++ {
 		trust(mine)
-		if res, _ := report(mine, delta("x", 1)); res.Queue.Queue.Length != want || res.Queue.Queue.Rev != uint64(want) {
+		if res, _ := report(mine, delta("x", 1)); res.Queue.Queue.Length != want ||
+			res.Queue.Queue.Rev != uint64(want) {
 			t.Fatalf("report %d: %+v", want, res.Queue)
 		}
 	}
@@ -76,7 +79,9 @@ func TestRecall(t *testing.T) {
 	if res, _ := report(mine, delta("x", 3)); res.Queue.Queue.Length != 3 {
 		t.Errorf("after it came back: %+v", res.Queue)
 	}
-	checkRevs(t, slices.DeleteFunc(page(t, mine, replication.Cursor{}).Changes, func(ch shortline.Change) bool { return ch.Subject != "x" }))
+	checkRevs(t, slices.DeleteFunc(page(t, mine, replication.Cursor{}).Changes, func(ch shortline.Change) bool {
+		return ch.Subject != "x"
+	}))
 }
 
 // A node that remembers the rows of an epoch writes nothing in it once it is over.

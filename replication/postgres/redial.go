@@ -30,7 +30,8 @@ type refusal struct {
 func (r *redial) guard(pc *pgxpool.Config) {
 	pc.BeforeConnect = func(context.Context, *pgx.ConnConfig) error {
 		last := r.last.Load()
-		if last == nil || time.Since(last.at) >= redialAfter && r.last.CompareAndSwap(last, &refusal{time.Now(), last.err}) {
+		if last == nil || time.Since(last.at) >= redialAfter &&
+			r.last.CompareAndSwap(last, &refusal{time.Now(), last.err}) {
 			return nil
 		}
 		return last.err

@@ -24,7 +24,9 @@ func TestRedial(t *testing.T) {
 			_ = conn.Close()
 		}
 	}()
-	s := &Store{cfg: Config{}.withDefaults(), faults: map[side]*atomic.Pointer[error]{replica: new(atomic.Pointer[error])}}
+	s := &Store{
+		cfg: Config{}.withDefaults(), faults: map[side]*atomic.Pointer[error]{replica: new(atomic.Pointer[error])},
+	}
 	s.reads, err = newPool(replica, fmt.Sprintf("postgres://nobody@%s/x?sslmode=disable", l.Addr()), s.cfg, &s.redial)
 	check(t, err)
 	defer s.reads.Close()

@@ -30,8 +30,9 @@ func setUp(cc *connConfig, settings map[string]string) {
 	}
 }
 
-var errTransactionPooler = errors.New("a pooler is there that gives each transaction another session: name the server itself, " +
-	"or let the pooler keep sessions (PgBouncer: pool_mode = session)")
+var errTransactionPooler = errors.New(
+	"a pooler is there that gives each transaction another session: name the server itself, " +
+		"or let the pooler keep sessions (PgBouncer: pool_mode = session)")
 
 // keepsSessions looks whether what one connection sets is still there after another one has worked.
 func keepsSessions(ctx context.Context, one, other *pgconn.PgConn) error {

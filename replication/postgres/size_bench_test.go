@@ -26,7 +26,9 @@ func BenchmarkSize(b *testing.B) {
 
 func measureSize(b *testing.B, keyed bool) {
 	const hours, perHour, batch = 6, 4, 500
-	p := startServer(b, planet.PostgresConfig{Name: "size", NoFsync: true, Settings: map[string]string{"max_wal_size": "8GB", "checkpoint_timeout": "1h"}})
+	p := startServer(b, planet.PostgresConfig{
+		Name: "size", NoFsync: true, Settings: map[string]string{"max_wal_size": "8GB", "checkpoint_timeout": "1h"},
+	})
 	name := newDatabase(b, p)
 	now := time.Now().Truncate(time.Hour).Add(-hours * time.Hour)
 	s := openStore(b, Config{Write: p.DSN(owner, name), Now: func() time.Time { return now }})
@@ -53,7 +55,8 @@ func measureSize(b *testing.B, keyed bool) {
 			for j := first; j < min(first+batch, len(stores)); j++ {
 				w := replication.Write{Items: []replication.Item{length(stores[j].ID, (i*7+j)%40)}}
 				if keyed {
-					w.Idempotency = &replication.Idempotency{Scope: "POST /v1/stores/{id}/queue", Key: fmt.Sprintf("%08d-0000-4000-8000-%012d", i, j), TTL: 24 * time.Hour}
+					w.Idempotency = &replication.Idempotency{Scope: "POST /v1/stores/{id}/queue",
+						Key: fmt.Sprintf("%08d-0000-4000-8000-%012d", i, j), TTL: 24 * time.Hour}
 				}
 				writes = append(writes, w)
 			}
@@ -66,7 +69,9 @@ func measureSize(b *testing.B, keyed bool) {
 	exec(b, conn, "VACUUM ANALYZE")
 	for _, table := range []string{"stores", "queues", "rollups", "changes", "idempotency"} {
 		var size, rows float64
-		check(b, conn.QueryRow(deadline(b), "SELECT pg_total_relation_size('shortline."+table+"'), (SELECT count(*) FROM shortline."+table+")").Scan(&size, &rows))
+		check(b,
+			conn.QueryRow(deadline(b), "SELECT pg_total_relation_size('shortline."+table+
+				"'), (SELECT count(*) FROM shortline."+table+")").Scan(&size, &rows))
 		if rows > 1 {
 			b.ReportMetric(size/rows, table+"-B/row")
 		}

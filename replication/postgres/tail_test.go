@@ -154,7 +154,9 @@ func (w *witness) has(t *testing.T, f *replication.Feed, hands []*hand) {
 // keepBusy leaves transactions open in another database of the server, some of them for long, until ctx ends.
 func keepBusy(ctx context.Context, t *testing.T, conn *pgx.Conn) {
 	for rng := rand.New(rand.NewPCG(13, 0)); ctx.Err() == nil; {
-		for _, sql := range []string{"BEGIN", "SELECT pg_current_xact_id()", fmt.Sprintf("SELECT pg_sleep(%f)", rng.ExpFloat64()/20), "COMMIT"} {
+		for _, sql := range []string{
+			"BEGIN", "SELECT pg_current_xact_id()", fmt.Sprintf("SELECT pg_sleep(%f)", rng.ExpFloat64()/20), "COMMIT",
+		} {
 			if _, err := conn.Exec(context.Background(), sql); err != nil {
 				t.Errorf("another database: %v", err)
 				return
@@ -180,7 +182,8 @@ func TestFeedMissesNothing(t *testing.T) {
 	ctx, stop := context.WithTimeout(t.Context(), limit)
 	defer stop()
 	for i := range 8 {
-		h := &hand{store: shortline.StoreID(fmt.Sprintf("s%d", i)), conn: connect(t, p, name), rng: rand.New(rand.NewPCG(11, uint64(i)))}
+		h := &hand{store: shortline.StoreID(fmt.Sprintf("s%d", i)), conn: connect(t, p, name),
+			rng: rand.New(rand.NewPCG(11, uint64(i)))}
 		commitAll(t, s, put(h.store, "S"), length(h.store, 1))
 		hands = append(hands, h)
 		writing.Go(func() {

@@ -18,7 +18,8 @@ const (
 )
 
 // ofReports are the statements by which reports of queues are committed.
-var ofReports = []string{sqlBegin, sqlLockEpoch, sqlControl, sqlLockRows, sqlAnswers, sqlUpdateQueues, sqlChanges, sqlAddAnswers, sqlPosition, sqlCommit, sqlInsertLSN,
+var ofReports = []string{sqlBegin, sqlLockEpoch, sqlControl, sqlLockRows, sqlAnswers, sqlUpdateQueues, sqlChanges,
+	sqlAddAnswers, sqlPosition, sqlCommit, sqlInsertLSN,
 	sqlLockEpochSoon, sqlRecalled}
 
 // warm keeps connections ready for the moment at which the region becomes primary: a busy server takes longer to make one, and to read these

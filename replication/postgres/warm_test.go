@@ -28,7 +28,9 @@ func TestWarm(t *testing.T) {
 	ctx := deadline(t)
 	statements := func() (pid int32, n int) {
 		t.Helper()
-		check(t, s.writes.QueryRow(ctx, "SELECT pg_backend_pid(), (SELECT count(*) FROM pg_prepared_statements)").Scan(&pid, &n))
+		check(t,
+			s.writes.QueryRow(ctx, "SELECT pg_backend_pid(), (SELECT count(*) FROM pg_prepared_statements)").Scan(&pid,
+				&n))
 		return pid, n
 	}
 	first, none := statements()

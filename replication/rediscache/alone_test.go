@@ -29,7 +29,9 @@ func TestAlone(t *testing.T) {
 		t.Errorf("%d hits, %d reads of the database", c.count(hit), w.readsSoFar())
 	}
 	must(t, c.Check(deadline(t)))
-	if ahead, err := c.Spend(deadline(t), []replication.Spending{{Subject: "a:1", N: 3, Every: time.Minute, Burst: 10}}); err != nil || ahead[0] < 2*time.Minute {
+	if ahead, err := c.Spend(deadline(t),
+		[]replication.Spending{{Subject: "a:1", N: 3, Every: time.Minute, Burst: 10}}); err != nil ||
+		ahead[0] < 2*time.Minute {
 		t.Errorf("what a client used: %v, %v", ahead, err)
 	}
 	if f, err := Inspect(deadline(t), c.cfg, single.Addr()); err != nil || f.Fault != nil || f.Cluster {
@@ -42,7 +44,8 @@ func TestNodeWithoutAddress(t *testing.T) {
 	h := hook{breaker: &breaker{addr: "10.9.0.1:6379"}}
 	cmd := redis.NewClusterSlotsCmd(t.Context(), "cluster", "slots")
 	err := h.ProcessHook(func(_ context.Context, cmd redis.Cmder) error {
-		cmd.(*redis.ClusterSlotsCmd).SetVal([]redis.ClusterSlot{{End: 16383, Nodes: []redis.ClusterNode{{Addr: ":6380"}, {Addr: "10.9.0.2:6379"}}}})
+		cmd.(*redis.ClusterSlotsCmd).SetVal(
+			[]redis.ClusterSlot{{End: 16383, Nodes: []redis.ClusterNode{{Addr: ":6380"}, {Addr: "10.9.0.2:6379"}}}})
 		return nil
 	})(t.Context(), cmd)
 	must(t, err)

@@ -23,7 +23,9 @@ func BenchmarkRows(b *testing.B) {
 			ids = append(ids, storeID(i*cells))
 		}
 		for _, found := range []bool{true, false} {
-			b.Run(fmt.Sprintf("cells=%d/hit=%v", cells, found), func(b *testing.B) { benchRows(b, cluster, w, ids, found) })
+			b.Run(fmt.Sprintf("cells=%d/hit=%v", cells, found), func(b *testing.B) {
+				benchRows(b, cluster, w, ids, found)
+			})
 		}
 	}
 }

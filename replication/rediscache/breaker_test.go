@@ -21,14 +21,19 @@ func TestBreaker(t *testing.T) {
 		allow bool
 	}
 	for name, steps := range map[string][]step{
-		"answers":            {{0, "ask", true}, {0, "ok", false}, {0, "ask", true}},
-		"one failure":        {{0, "ask", true}, {0, "fail", false}, {0, "ask", true}, {0, "ok", false}, {0, "fail", false}, {0, "ask", true}},
-		"opens":              {{0, "fail", false}, {0, "fail", false}, {0, "ask", false}, {9, "ask", false}},
-		"one probe at once":  {{0, "fail", false}, {0, "fail", false}, {10, "ask", true}, {10, "ask", false}, {99, "ask", false}},
-		"the probe fails":    {{0, "fail", false}, {0, "fail", false}, {10, "ask", true}, {11, "fail", false}, {20, "ask", false}, {21, "ask", true}},
-		"the probe succeeds": {{0, "fail", false}, {0, "fail", false}, {10, "ask", true}, {11, "ok", false}, {11, "ask", true}, {11, "ask", true}},
-		"a late answer":      {{0, "fail", false}, {0, "fail", false}, {1, "ok", false}, {1, "ask", true}},
-		"late failures":      {{0, "fail", false}, {0, "fail", false}, {5, "fail", false}, {10, "ask", false}, {15, "ask", true}},
+		"answers": {{0, "ask", true}, {0, "ok", false}, {0, "ask", true}},
+		"one failure": {{0, "ask", true}, {0, "fail", false}, {0, "ask", true}, {0, "ok", false},
+			{0, "fail", false}, {0, "ask", true}},
+		"opens": {{0, "fail", false}, {0, "fail", false}, {0, "ask", false}, {9, "ask", false}},
+		"one probe at once": {{0, "fail", false}, {0, "fail", false}, {10, "ask", true}, {10, "ask", false},
+			{99, "ask", false}},
+		"the probe fails": {{0, "fail", false}, {0, "fail", false}, {10, "ask", true}, {11, "fail", false},
+			{20, "ask", false}, {21, "ask", true}},
+		"the probe succeeds": {{0, "fail", false}, {0, "fail", false}, {10, "ask", true}, {11, "ok", false},
+			{11, "ask", true}, {11, "ask", true}},
+		"a late answer": {{0, "fail", false}, {0, "fail", false}, {1, "ok", false}, {1, "ask", true}},
+		"late failures": {{0, "fail", false}, {0, "fail", false}, {5, "fail", false}, {10, "ask", false},
+			{15, "ask", true}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var s breakerState
@@ -55,8 +60,10 @@ func TestFailure(t *testing.T) {
 		err  error
 		want bool
 	}{
-		{nil, false}, {redis.Nil, false}, {answer("MOVED 1 a:1"), false}, {answer("ASK 1 a:1"), false}, {answer("TRYAGAIN x"), false},
-		{answer("WRONGTYPE x"), false}, {answer("LOADING x"), true}, {answer("CLUSTERDOWN x"), true}, {answer("NOAUTH x"), true},
+		{nil, false}, {redis.Nil, false}, {answer("MOVED 1 a:1"), false}, {answer("ASK 1 a:1"), false},
+		{answer("TRYAGAIN x"), false},
+		{answer("WRONGTYPE x"), false}, {answer("LOADING x"), true}, {answer("CLUSTERDOWN x"), true},
+		{answer("NOAUTH x"), true},
 		{io.EOF, true}, {context.DeadlineExceeded, true}, {fmt.Errorf("dial: %w", errors.New("refused")), true},
 	} {
 		cmd := redis.NewCmd(context.Background(), "get", "x")
@@ -71,9 +78,13 @@ func TestFailure(t *testing.T) {
 }
 
 func TestHook(t *testing.T) {
-	all := &breakers{cfg: breakerConfig{failures: 1, pause: time.Hour}, log: slog.New(slog.DiscardHandler), nodes: map[string]*breaker{}}
+	all := &breakers{cfg: breakerConfig{failures: 1, pause: time.Hour}, log: slog.New(slog.DiscardHandler),
+		nodes: map[string]*breaker{}}
 	calls := 0
-	run := hook{breaker: all.of("a:1")}.ProcessPipelineHook(func(context.Context, []redis.Cmder) error { calls++; return io.EOF })
+	run := hook{breaker: all.of("a:1")}.ProcessPipelineHook(func(context.Context, []redis.Cmder) error {
+		calls++
+		return io.EOF
+	})
 	if err := run(context.Background(), nil); err != io.EOF {
 		t.Error(err)
 	}
@@ -85,7 +96,9 @@ func TestHook(t *testing.T) {
 		t.Error("the count of nodes that are skipped is wrong")
 	}
 	// A panic on the way does not keep the probe for ever.
-	panics := hook{breaker: all.of("b:1")}.ProcessPipelineHook(func(context.Context, []redis.Cmder) error { panic("x") })
+	panics := hook{breaker: all.of("b:1")}.ProcessPipelineHook(func(context.Context, []redis.Cmder) error {
+		panic("x")
+	})
 	func() {
 		defer func() { _ = recover() }()
 		_ = panics(context.Background(), nil)

@@ -33,14 +33,17 @@ func check(ctx context.Context, cfg Config) error {
 		}
 		last = err
 	}
-	return fmt.Errorf("%w at %s: start it, or correct the addresses (the last error: %w)", ErrUnreachable, strings.Join(cfg.Addrs, ", "), last)
+	return fmt.Errorf("%w at %s: start it, or correct the addresses (the last error: %w)",
+		ErrUnreachable, strings.Join(cfg.Addrs, ", "), last)
 }
 
 func infoOf(ctx context.Context, cfg Config, addr string) (string, error) {
 	client := redis.NewClient(&redis.Options{
-		Addr: addr, Username: cfg.Username, Password: cfg.Password, TLSConfig: cfg.TLS, PoolSize: 1, MaxRetries: -1, DialerRetries: 1,
+		Addr: addr, Username: cfg.Username, Password: cfg.Password, TLSConfig: cfg.TLS, PoolSize: 1, MaxRetries: -1,
+		DialerRetries: 1,
 		// Each address has its share of the time: one that swallows packets must not use up that of the others.
-		DialTimeout: cfg.StartTimeout / 4, ReadTimeout: cfg.StartTimeout / 4, ContextTimeoutEnabled: true, DisableIdentity: true,
+		DialTimeout: cfg.StartTimeout / 4, ReadTimeout: cfg.StartTimeout / 4, ContextTimeoutEnabled: true,
+		DisableIdentity:          true,
 		MaintNotificationsConfig: noMaintenance,
 	})
 	defer client.Close()
@@ -57,21 +60,24 @@ func refusal(cfg Config, addr string, err error) error {
 	case strings.HasPrefix(text, "NOAUTH"), strings.HasPrefix(text, "WRONGPASS"), strings.Contains(text, "AUTH"):
 		return fmt.Errorf("the Redis at %s refuses the login: correct user and password: %w", addr, err)
 	case forbidden(err):
-		return fmt.Errorf("the Redis at %s refuses the user what is needed; say on every node: ACL SETUSER %s %s: %w", addr, cmp.Or(cfg.Username, "default"), rights, err)
+		return fmt.Errorf("the Redis at %s refuses the user what is needed; say on every node: ACL SETUSER %s %s: %w",
+			addr, cmp.Or(cfg.Username, "default"), rights, err)
 	}
 	return fmt.Errorf("the Redis at %s cannot be used now; try again, or start without it: %w", addr, err)
 }
 
 // forbidden tells whether the user lacks a right. To a script Redis says so in words, those of 7.0 or those of later versions.
 func forbidden(err error) bool {
-	return slices.ContainsFunc([]string{"NOPERM", "The user executing the script", "ACL failure"}, func(words string) bool { return strings.Contains(err.Error(), words) })
+	return slices.ContainsFunc([]string{"NOPERM", "The user executing the script", "ACL failure"},
+		func(words string) bool { return strings.Contains(err.Error(), words) })
 }
 
 func judgeInfo(addr, info string) error {
 	fields := infoFields(info)
 	major, _, _ := strings.Cut(fields["redis_version"], ".")
 	if n, err := strconv.Atoi(major); err != nil || n < minMajor {
-		return fmt.Errorf("the Redis at %s has version %q: upgrade to %d or newer", addr, fields["redis_version"], minMajor)
+		return fmt.Errorf("the Redis at %s has version %q: upgrade to %d or newer",
+			addr, fields["redis_version"], minMajor)
 	}
 	return nil
 }
@@ -91,7 +97,8 @@ func (c *Cache) mark(ctx context.Context) error {
 		var theirs string
 		theirs, err = c.client.Get(ctx, key).Result()
 		if err == nil && theirs != mine {
-			return fmt.Errorf("the keys %s%s:* in Redis belong to database %q, this one is %q: give this deployment a name of its own, "+
+			return fmt.Errorf("the keys %s%s:* in Redis belong to database %q, this one is %q: give this deployment a "+
+				"name of its own, "+
 				"or, if the old database is no more, DEL %s", keyPrefix, c.cfg.Deployment, theirs, mine, key)
 		}
 	}
@@ -101,7 +108,8 @@ func (c *Cache) mark(ctx context.Context) error {
 		return nil
 	case strings.HasPrefix(err.Error(), "WRONGTYPE"):
 		return fmt.Errorf("the key %s in Redis is not ours: DEL it", key)
-	case errors.As(err, &answer) && (strings.HasPrefix(err.Error(), "NOPERM") || strings.HasPrefix(err.Error(), "NOAUTH")):
+	case errors.As(err, &answer) &&
+		(strings.HasPrefix(err.Error(), "NOPERM") || strings.HasPrefix(err.Error(), "NOAUTH")):
 		return refusal(c.cfg, c.cfg.Addrs[0], err)
 	}
 	// A node of the cluster is away: that is what the breakers are for.

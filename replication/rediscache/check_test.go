@@ -57,10 +57,12 @@ func TestStartChecks(t *testing.T) {
 		t.Log(err)
 		return err
 	}
-	if err := refused(single(map[string]string{"requirepass": "secret"})); !strings.Contains(err.Error(), "refuses the login") {
+	if err := refused(single(map[string]string{"requirepass": "secret"})); !strings.Contains(err.Error(),
+		"refuses the login") {
 		t.Error(err)
 	}
-	if err := refused(gone.Addr(), gone.Addr()); !errors.Is(err, ErrUnreachable) || !strings.Contains(err.Error(), gone.Addr()) {
+	if err := refused(gone.Addr(), gone.Addr()); !errors.Is(err, ErrUnreachable) ||
+		!strings.Contains(err.Error(), gone.Addr()) {
 		t.Error(err)
 	}
 	// A patient cache reads from the database meanwhile, and uses Redis once it is there.
@@ -147,7 +149,8 @@ func TestDeploymentsShareACluster(t *testing.T) {
 	second := first
 	second.Registerer, second.Database = nil, "db2"
 	_, err := New(deadline(t), second, b)
-	if err == nil || !strings.Contains(err.Error(), `belong to database "db1"`) || !strings.Contains(err.Error(), "DEL ") {
+	if err == nil || !strings.Contains(err.Error(), `belong to database "db1"`) ||
+		!strings.Contains(err.Error(), "DEL ") {
 		t.Fatalf("the same name with another database: %v", err)
 	}
 	// The marker is lost, and both run: neither believes the other's values.
@@ -210,7 +213,9 @@ func TestRights(t *testing.T) {
 	read(t, c, w, 0)
 	settle(t, c)
 	read(t, c, w, 0)
-	used := []replication.Spending{{Subject: "a:1", N: 1, Every: time.Second, Burst: 1}, {Subject: "a:2", N: 1, Every: time.Second, Burst: 1}}
+	used := []replication.Spending{
+		{Subject: "a:1", N: 1, Every: time.Second, Burst: 1}, {Subject: "a:2", N: 1, Every: time.Second, Burst: 1},
+	}
 	if _, err := c.Spend(deadline(t), used); err != nil || c.count(hit) != 1 || said.Len() > 0 {
 		t.Errorf("with %s: %v, %d hits, and it says %q", advice, err, c.count(hit), said)
 	}

@@ -83,15 +83,20 @@ func (c Config) Validate() error {
 		faults = append(faults, errors.New("no address of a Redis node is given: name one or more as host:port"))
 	}
 	if _, err := shortline.ParseStoreID(string(c.Deployment)); err != nil {
-		faults = append(faults, fmt.Errorf("the deployment %q cannot stand in a key: use 1 to 64 of A-Z, a-z, 0-9, '-', '_' and '.'", c.Deployment))
+		faults = append(faults,
+			fmt.Errorf("the deployment %q cannot stand in a key: use 1 to 64 of A-Z, a-z, 0-9, '-', '_' and '.'",
+				c.Deployment))
 	}
 	if _, err := shortline.ParseStoreID(string(c.Database)); err != nil && c.Database != "" {
-		faults = append(faults, fmt.Errorf("the database id %q cannot stand in a value: use at most 64 of A-Z, a-z, 0-9, '-', '_' and '.'", c.Database))
+		faults = append(faults,
+			fmt.Errorf("the database id %q cannot stand in a value: use at most 64 of A-Z, a-z, 0-9, '-', '_' and '.'",
+				c.Database))
 	}
 	if c.CellOf == nil {
 		faults = append(faults, errors.New("CellOf is not set: without it no store has a key"))
 	}
-	for name, d := range map[string]time.Duration{"TTL": c.TTL, "ReadTimeout": c.ReadTimeout, "WriteTimeout": c.WriteTimeout,
+	for name, d := range map[string]time.Duration{"TTL": c.TTL, "ReadTimeout": c.ReadTimeout,
+		"WriteTimeout": c.WriteTimeout,
 		"StartTimeout": c.StartTimeout, "NextTimeout": c.NextTimeout, "Pause": c.Pause} {
 		if d < 0 || d > 0 && d < time.Millisecond {
 			faults = append(faults, fmt.Errorf("%s is %v: give 1 ms or more, or 0 for the default", name, d))

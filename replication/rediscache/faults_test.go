@@ -32,7 +32,8 @@ func startLoad(t *testing.T, cfg planet.RedisConfig) *load {
 		mem.take(w.put(i))
 	}
 	c := config(t, l.cluster.Addrs())
-	c.MinRev, c.ReadTimeout, c.WriteTimeout, c.Failures, c.Pause = mem.minRev, 200*time.Millisecond, time.Second, 5, 50*time.Millisecond
+	c.MinRev, c.ReadTimeout, c.WriteTimeout, c.Failures, c.Pause = mem.minRev, 200*time.Millisecond, time.Second, 5,
+		50*time.Millisecond
 	l.cache = start(t, c, w)
 	var stop atomic.Bool
 	var all sync.WaitGroup
@@ -40,7 +41,8 @@ func startLoad(t *testing.T, cfg planet.RedisConfig) *load {
 		all.Go(func() {
 			for !stop.Load() && !t.Failed() {
 				first := rand.IntN(loadStores)
-				ids := []shortline.StoreID{storeID(first), storeID((first + 1) % loadStores), storeID((first + 5) % loadStores), storeID((first + 10) % loadStores)}
+				ids := []shortline.StoreID{storeID(first), storeID((first + 1) % loadStores),
+					storeID((first + 5) % loadStores), storeID((first + 10) % loadStores)}
 				if err := readChecked(l.cache, w, mem, ids); err != nil {
 					t.Error(err)
 				}
@@ -74,7 +76,9 @@ func (l *load) works(t *testing.T) {
 			return err == nil && wrong == nil
 		})
 	}
-	eventually(t, "no node is skipped, and hits come", func() bool { return l.cache.breakers.open(time.Now()) == 0 || t.Failed() })
+	eventually(t, "no node is skipped, and hits come", func() bool {
+		return l.cache.breakers.open(time.Now()) == 0 || t.Failed()
+	})
 	l.goesOn(t, func() int { return l.cache.count(hit) })
 }
 
@@ -102,7 +106,9 @@ func TestReshardingUnderLoad(t *testing.T) {
 		slot, err := l.cache.client.ClusterKeySlot(ctx, l.cache.key(cellOf(round%3*5), storeID(round%3*5))).Result()
 		must(t, err)
 		// The nodes take a moment to agree on who has the slot after it moved before.
-		eventually(t, "the slot moves", func() bool { return l.cluster.MoveSlot(ctx, int(slot), (round+round/3)%3) == nil || t.Failed() })
+		eventually(t, "the slot moves", func() bool {
+			return l.cluster.MoveSlot(ctx, int(slot), (round+round/3)%3) == nil || t.Failed()
+		})
 		l.goesOn(t, l.allReads)
 	}
 	l.works(t)
@@ -123,7 +129,8 @@ func TestReplicaTakesOverUnderLoad(t *testing.T) {
 		return err == nil || t.Failed()
 	})
 	l.goesOn(t, func() int { return l.cache.count(hit) })
-	t.Logf("%d reads, %d hits, %d failed in Redis, %d skipped", l.allReads(), l.cache.count(hit), l.cache.count(failed), l.cache.count(skipped))
+	t.Logf("%d reads, %d hits, %d failed in Redis, %d skipped",
+		l.allReads(), l.cache.count(hit), l.cache.count(failed), l.cache.count(skipped))
 }
 
 func TestMasterWithoutReplicaIsLostUnderLoad(t *testing.T) {
@@ -138,7 +145,8 @@ func TestMasterWithoutReplicaIsLostUnderLoad(t *testing.T) {
 		f, err := Inspect(deadline(t), l.cache.cfg, l.cluster.Addrs()[(killed+1)%3])
 		return err == nil && f.Unserved > 0 || t.Failed()
 	})
-	if err := l.cache.Check(deadline(t)); err == nil || !strings.Contains(err.Error(), "slots have no server") || math.Abs(l.cache.Missing()-1./3) > 0.01 {
+	if err := l.cache.Check(deadline(t)); err == nil || !strings.Contains(err.Error(), "slots have no server") ||
+		math.Abs(l.cache.Missing()-1./3) > 0.01 {
 		t.Errorf("without a third of the slots: %v, %v is missing", err, l.cache.Missing())
 	}
 	l.goesOn(t, func() int { return l.cache.count(skipped) + l.cache.count(failed) })
@@ -154,5 +162,6 @@ func TestMasterWithoutReplicaIsLostUnderLoad(t *testing.T) {
 		l.cluster.Kill(i)
 	}
 	l.goesOn(t, l.allReads)
-	t.Logf("%d reads, %d hits, %d failed in Redis, %d skipped", l.allReads(), l.cache.count(hit), l.cache.count(failed), l.cache.count(skipped))
+	t.Logf("%d reads, %d hits, %d failed in Redis, %d skipped",
+		l.allReads(), l.cache.count(hit), l.cache.count(failed), l.cache.count(skipped))
 }

@@ -33,9 +33,12 @@ func Inspect(ctx context.Context, cfg Config, addr string) (f Facts, err error) 
 		return f, fmt.Errorf("ask the Redis at %s: %w", addr, err)
 	}
 	fields := infoFields(info)
-	f = Facts{Version: fields["redis_version"], Cluster: fields["cluster_enabled"] == "1", MaxMemory: fields["maxmemory"], Policy: fields["maxmemory_policy"], Fault: judgeInfo(addr, info)}
-	client := redis.NewClient(&redis.Options{Addr: addr, Username: cfg.Username, Password: cfg.Password, TLSConfig: cfg.TLS, PoolSize: 1, MaxRetries: -1,
-		DialTimeout: cfg.StartTimeout / 4, ReadTimeout: cfg.StartTimeout / 4, ContextTimeoutEnabled: true, DisableIdentity: true, MaintNotificationsConfig: noMaintenance})
+	f = Facts{Version: fields["redis_version"], Cluster: fields["cluster_enabled"] == "1",
+		MaxMemory: fields["maxmemory"], Policy: fields["maxmemory_policy"], Fault: judgeInfo(addr, info)}
+	client := redis.NewClient(&redis.Options{Addr: addr, Username: cfg.Username, Password: cfg.Password,
+		TLSConfig: cfg.TLS, PoolSize: 1, MaxRetries: -1,
+		DialTimeout: cfg.StartTimeout / 4, ReadTimeout: cfg.StartTimeout / 4, ContextTimeoutEnabled: true,
+		DisableIdentity: true, MaintNotificationsConfig: noMaintenance})
 	defer func() { _ = client.Close() }()
 	if text, err := client.ClusterInfo(ctx).Result(); err == nil {
 		state, served := clusterState(text)

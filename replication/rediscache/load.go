@@ -22,7 +22,9 @@ type landing struct {
 
 // load reads stores from next and lets a fill follow. What memory knew when the call began is in what it returns, also if
 // it had to wait for a read that another caller began earlier.
-func (c *Cache) load(ctx context.Context, missing []*wanted, bad map[shortline.StoreID]string) ([]replication.Row, error) {
+func (c *Cache) load(
+	ctx context.Context, missing []*wanted, bad map[shortline.StoreID]string,
+) ([]replication.Row, error) {
 	c.land(missing, bad)
 	defer c.leave(missing)
 	ids := make([]shortline.StoreID, len(missing))

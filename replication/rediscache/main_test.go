@@ -126,8 +126,10 @@ func (w *world) put(i int) shortline.Change {
 	id := storeID(i)
 	rev := uint64(len(w.past[id]) + 1)
 	p := place(i)
-	s := shortline.Store{ID: id, Name: fmt.Sprintf("Store %d at %d", i, rev), Lat: p.Lat, Lng: p.Lng, Timezone: "Europe/Berlin",
-		Hours: "Mo-Fr 07:00-19:00", Address: &shortline.Address{Street: "Invalidenstraße 17", City: "Berlin"}, Tags: []string{"takeaway"}}
+	s := shortline.Store{ID: id, Name: fmt.Sprintf("Store %d at %d", i, rev), Lat: p.Lat, Lng: p.Lng,
+		Timezone: "Europe/Berlin",
+		Hours:    "Mo-Fr 07:00-19:00", Address: &shortline.Address{Street: "Invalidenstraße 17", City: "Berlin"},
+		Tags: []string{"takeaway"}}
 	row := replication.Row{Store: s, Rev: rev}
 	w.rows[id] = row
 	w.past[id] = append(w.past[id], row)
@@ -224,7 +226,8 @@ func anyCell(id shortline.StoreID) (geo.Cell, bool) {
 
 // config is for tests that are not about time: Redis on a busy machine may be slow and yet be right.
 func config(t testing.TB, addrs []string) Config {
-	return Config{Addrs: addrs, Deployment: deploymentOf(t), CellOf: anyCell, ReadTimeout: 5 * time.Second, WriteTimeout: 5 * time.Second,
+	return Config{Addrs: addrs, Deployment: deploymentOf(t), CellOf: anyCell, ReadTimeout: 5 * time.Second,
+		WriteTimeout: 5 * time.Second,
 		StartTimeout: time.Minute, Failures: 1000, Registerer: prometheus.NewRegistry()}
 }
 
@@ -326,7 +329,8 @@ func (w *world) agrees(ids []shortline.StoreID, rows []replication.Row) error {
 			return fmt.Errorf("%s: answered %v, exists %v", id, ok, exists)
 		}
 		if ok && (row.Rev != want.Rev || !row.Store.Equal(&want.Store)) {
-			return fmt.Errorf("%s: answered %+v at %d, the truth is %+v at %d", id, row.Store, row.Rev, want.Store, want.Rev)
+			return fmt.Errorf("%s: answered %+v at %d, the truth is %+v at %d",
+				id, row.Store, row.Rev, want.Store, want.Rev)
 		}
 	}
 	if len(got) > 0 {

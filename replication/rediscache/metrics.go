@@ -22,7 +22,9 @@ const (
 	outcomes
 )
 
-var outcomeNames = [outcomes]string{"hit", "absent", "outdated", "lineage", "tombstone", "garbage", "failed", "skipped", "bypassed"}
+var outcomeNames = [outcomes]string{
+	"hit", "absent", "outdated", "lineage", "tombstone", "garbage", "failed", "skipped", "bypassed",
+}
 
 // writeOutcome is what became of one fill or change.
 type writeOutcome int
@@ -39,7 +41,9 @@ const (
 	writeOutcomes
 )
 
-var writeNames = [writeOutcomes]string{"stored", "replaced", "kept", "overtaken", "dropped", "failed", "skipped", "unfit"}
+var writeNames = [writeOutcomes]string{
+	"stored", "replaced", "kept", "overtaken", "dropped", "failed", "skipped", "unfit",
+}
 
 type metrics struct {
 	reads   [outcomes]prometheus.Counter
@@ -51,7 +55,9 @@ type metrics struct {
 func newMetrics(c *Cache) *metrics {
 	m := &metrics{}
 	reads := prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "shortline_redis_reads_total", Help: "Stores looked up in Redis, by what was found; all but hits are read from the database."}, []string{"result"})
+		Name: "shortline_redis_reads_total",
+		Help: "Stores looked up in Redis, by what was found; all but hits are read from the database."},
+		[]string{"result"})
 	for o := range outcomes {
 		m.reads[o] = reads.WithLabelValues(outcomeNames[o])
 	}
@@ -65,10 +71,12 @@ func newMetrics(c *Cache) *metrics {
 		Buckets: prometheus.ExponentialBuckets(0.00005, 2, 12)})
 	m.all = []prometheus.Collector{reads, writes, m.seconds,
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-			Name: "shortline_redis_nodes_skipped", Help: "Nodes of the Redis Cluster that are being skipped because they fail."},
+			Name: "shortline_redis_nodes_skipped",
+			Help: "Nodes of the Redis Cluster that are being skipped because they fail."},
 			func() float64 { return float64(c.breakers.open(time.Now())) }),
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-			Name: "shortline_redis_missing_ratio", Help: "Part of the slots of the Redis Cluster that have no server; 1: none answers."}, c.Missing),
+			Name: "shortline_redis_missing_ratio",
+			Help: "Part of the slots of the Redis Cluster that have no server; 1: none answers."}, c.Missing),
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 			Name: "shortline_redis_queue", Help: "Values that wait to be written to Redis."},
 			func() float64 { return float64(c.pending.Load()) })}

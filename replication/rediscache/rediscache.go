@@ -125,7 +125,8 @@ func (c *Cache) seek(ctx context.Context) {
 		case err == nil:
 			c.log.Info("Redis answers; details are cached in it from now on")
 			return
-		case ctx.Err() == nil && err.Error() != said && !errors.Is(err, ErrUnreachable) && !errors.Is(err, errNoDatabase):
+		case ctx.Err() == nil && err.Error() != said && !errors.Is(err, ErrUnreachable) &&
+			!errors.Is(err, errNoDatabase):
 			said = err.Error()
 			c.log.Error("Redis answers and cannot be used; details come from the database", "err", err)
 		}
@@ -211,7 +212,8 @@ func newClient(cfg Config, b *breakers) *redis.ClusterClient {
 	return redis.NewClusterClient(&redis.ClusterOptions{
 		Addrs: cfg.Addrs, Username: cfg.Username, Password: cfg.Password, TLSConfig: cfg.TLS,
 		// The context has the deadline of the call; these bound what the client does by itself.
-		ContextTimeoutEnabled: true, DialTimeout: slowest, ReadTimeout: slowest, WriteTimeout: slowest, PoolTimeout: slowest,
+		ContextTimeoutEnabled: true, DialTimeout: slowest, ReadTimeout: slowest, WriteTimeout: slowest,
+		PoolTimeout:   slowest,
 		DialerRetries: 1, MinRetryBackoff: time.Millisecond, MaxRetryBackoff: 8 * time.Millisecond,
 		// After a failover the client asks the node that is gone until it loads the cluster's state again.
 		ClusterStateReloadInterval: time.Second,

@@ -82,7 +82,10 @@ func (c *Cache) want(id shortline.StoreID) *wanted {
 
 // lookUp asks Redis with one MGET a cell, all in one round trip. It adds the values that are not ours to bad, by their
 // SHA-1.
-func (c *Cache) lookUp(ctx context.Context, lineage uint64, cells []geo.Cell, byCell map[geo.Cell][]*wanted, bad map[shortline.StoreID]string) (rows []replication.Row, missing []*wanted) {
+func (c *Cache) lookUp(
+	ctx context.Context, lineage uint64, cells []geo.Cell, byCell map[geo.Cell][]*wanted,
+	bad map[shortline.StoreID]string,
+) (rows []replication.Row, missing []*wanted) {
 	// Without the caller's deadline: that a caller gave up says nothing about Redis.
 	bounded, cancel := context.WithTimeout(context.WithoutCancel(ctx), c.cfg.ReadTimeout)
 	defer cancel()

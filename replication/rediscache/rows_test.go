@@ -86,7 +86,9 @@ func TestChangesReachRedis(t *testing.T) {
 	w := newWorld()
 	c := start(t, config(t, sharedCluster(t).Addrs()), w)
 	ctx := context.Background()
-	c.Apply(ctx, []shortline.Change{w.put(0), w.put(1), {Kind: shortline.QueueSet, Subject: "store-1", Rev: 9}, {Kind: shortline.EpochBegun}})
+	c.Apply(ctx, []shortline.Change{
+		w.put(0), w.put(1), {Kind: shortline.QueueSet, Subject: "store-1", Rev: 9}, {Kind: shortline.EpochBegun},
+	})
 	settle(t, c)
 	read(t, c, w, 0, 1)
 	if c.count(hit) != 2 {
@@ -145,7 +147,8 @@ func TestLineages(t *testing.T) {
 	settle(t, old)
 	read(t, c, fork, 0)
 	if old.count(otherLineage) != 1 || old.countWrites(kept) != 1 || c.count(hit) != 2 {
-		t.Fatalf("%d of another lineage, %d kept, %d hits", old.count(otherLineage), old.countWrites(kept), c.count(hit))
+		t.Fatalf("%d of another lineage, %d kept, %d hits",
+			old.count(otherLineage), old.countWrites(kept), c.count(hit))
 	}
 }
 
@@ -167,9 +170,11 @@ func TestGarbageIsPassedOverAndReplaced(t *testing.T) {
 	}
 	good := encoded(c.owner, &row.Store, 0, 2)
 	cases := map[string]string{
-		"noise": "\x00\xffnoise", "empty": "", "another format": "SL2:" + good[4:], "signs": strings.Replace(good, "SL1:0", "SL1:+", 1),
+		"noise": "\x00\xffnoise", "empty": "", "another format": "SL2:" + good[4:],
+		"signs":   strings.Replace(good, "SL1:0", "SL1:+", 1),
 		"cut off": good[:len(good)-9], "more after it": good + "}", "another store": encoded(c.owner, &other, 0, 2),
-		"another deployment": encoded("another/", &row.Store, 0, 2), "no such place": strings.Replace(good, `"lat":48`, `"lat":91`, 1),
+		"another deployment":     encoded("another/", &row.Store, 0, 2),
+		"no such place":          strings.Replace(good, `"lat":48`, `"lat":91`, 1),
 		"a kind from the future": good[:versionEnd] + "X" + good[versionEnd+1:], "a header only": good[:versionEnd],
 		"a great version, JSON broken": encoded(c.owner, &row.Store, 9, 99) + "x",
 		"not a number of 64 bits":      "SL1:" + strings.Repeat("9", 40) + good[versionEnd:],
@@ -184,7 +189,8 @@ func TestGarbageIsPassedOverAndReplaced(t *testing.T) {
 			settle(t, c)
 			read(t, c, w, 0)
 			if c.count(garbage) != bad+1 || c.count(hit) != hits+1 || c.countWrites(replaced) != replacements+1 {
-				t.Errorf("garbage %d, hits %d, replaced %d", c.count(garbage)-bad, c.count(hit)-hits, c.countWrites(replaced)-replacements)
+				t.Errorf("garbage %d, hits %d, replaced %d",
+					c.count(garbage)-bad, c.count(hit)-hits, c.countWrites(replaced)-replacements)
 			}
 		})
 	}
@@ -207,7 +213,9 @@ func TestGarbageIsPassedOverAndReplaced(t *testing.T) {
 	// Garbage that another node has replaced meanwhile is not there to be replaced: versions decide again.
 	newer := encoded(c.owner, &row.Store, 0, 3)
 	must(t, c.client.Set(ctx, key, newer, 0).Err())
-	c.write(ctx, []job{{kind: fill, id: storeID(0), cell: cellOf(0), value: value{version{0, 2}, &row.Store}, bad: strings.Repeat("0", 40)}})
+	c.write(ctx,
+		[]job{{kind: fill, id: storeID(0), cell: cellOf(0), value: value{version{0, 2}, &row.Store},
+			bad: strings.Repeat("0", 40)}})
 	if got := c.client.Get(ctx, key).Val(); got != newer {
 		t.Errorf("a newer value went: %q", got)
 	}
@@ -382,7 +390,8 @@ func TestFrozenClusterIsSkipped(t *testing.T) {
 		w.put(i)
 	}
 	cfg := config(t, cluster.Addrs())
-	cfg.ReadTimeout, cfg.WriteTimeout, cfg.Failures, cfg.Pause = 20*time.Millisecond, 20*time.Millisecond, 3, 50*time.Millisecond
+	cfg.ReadTimeout, cfg.WriteTimeout, cfg.Failures, cfg.Pause = 20*time.Millisecond, 20*time.Millisecond, 3,
+		50*time.Millisecond
 	c := start(t, cfg, w)
 	eventually(t, "Redis answers", func() bool { read(t, c, w, 0, 1); return c.count(hit) > 0 })
 	for i := range 3 {

@@ -60,6 +60,7 @@ func (c *Cache) Spend(ctx context.Context, used []replication.Spending) ([]time.
 func (c *Cache) trySpending(ctx context.Context) {
 	_, err := c.Spend(ctx, []replication.Spending{{Subject: "nobody", Every: time.Second, Burst: 1}})
 	if err != nil && forbidden(err) {
-		c.log.Warn("Redis does not count what clients use in the region: each node counts alone", "err", refusal(c.cfg, c.cfg.Addrs[0], err))
+		c.log.Warn("Redis does not count what clients use in the region: each node counts alone",
+			"err", refusal(c.cfg, c.cfg.Addrs[0], err))
 	}
 }

@@ -14,7 +14,9 @@ func TestSpend(t *testing.T) {
 	one, two := start(t, config(t, cluster.Addrs()), newWorld()), start(t, config(t, cluster.Addrs()), newWorld())
 	spend := func(c *Cache, subject string, n int) time.Duration {
 		t.Helper()
-		ahead, err := c.Spend(deadline(t), []replication.Spending{{Subject: subject, N: n, Every: time.Minute, Burst: 10}, {Subject: subject + "'", N: 1, Every: time.Minute, Burst: 10}})
+		ahead, err := c.Spend(deadline(t),
+			[]replication.Spending{{Subject: subject, N: n, Every: time.Minute, Burst: 10},
+				{Subject: subject + "'", N: 1, Every: time.Minute, Burst: 10}})
 		must(t, err)
 		return ahead[0]
 	}
@@ -32,11 +34,13 @@ func TestSpend(t *testing.T) {
 
 	gone, cancel := context.WithCancel(t.Context())
 	cancel()
-	if _, err := one.Spend(gone, []replication.Spending{{Subject: "a:1", N: 1, Every: time.Second, Burst: 1}}); err == nil {
+	if _, err := one.Spend(gone,
+		[]replication.Spending{{Subject: "a:1", N: 1, Every: time.Second, Burst: 1}}); err == nil {
 		t.Error("what was not counted is told to be")
 	}
 	one.usable.Store(false)
-	if _, err := one.Spend(deadline(t), []replication.Spending{{Subject: "a:1", N: 1, Every: time.Second, Burst: 1}}); err == nil {
+	if _, err := one.Spend(deadline(t),
+		[]replication.Spending{{Subject: "a:1", N: 1, Every: time.Second, Burst: 1}}); err == nil {
 		t.Error("a Redis that was not checked is used")
 	}
 }

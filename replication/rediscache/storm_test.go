@@ -193,11 +193,13 @@ func (s *storm) settled(t *testing.T) {
 		present++
 		v, err := decodeValue(c.owner, id, text)
 		truth, _ := s.world.latest(id)
-		if err != nil || v.rev != truth.Rev || (v.store == nil) != truth.Deleted || v.store != nil && !v.store.Equal(&truth.Store) {
+		if err != nil || v.rev != truth.Rev || (v.store == nil) != truth.Deleted ||
+			v.store != nil && !v.store.Equal(&truth.Store) {
 			s.fault("%s in Redis is %+v (%v), the truth is at %d", id, v, err, truth.Rev)
 		}
 	}
-	t.Logf("%d stores in Redis; hits %d, absent %d, outdated %d, tombstones %d; stored %d, kept %d, overtaken %d", present, c.count(hit), c.count(absent),
+	t.Logf("%d stores in Redis; hits %d, absent %d, outdated %d, tombstones %d; stored %d, kept %d, overtaken %d",
+		present, c.count(hit), c.count(absent),
 		c.count(outdated), c.count(tombstone), c.countWrites(stored), c.countWrites(kept), c.countWrites(overtaken))
 }
 
@@ -262,7 +264,9 @@ func withLateWrites(t *testing.T) []string {
 }
 
 func TestStorm(t *testing.T) {
-	for name, blow := range map[string]func(*testing.T) []string{"evictions": withEvictions, "late writes": withLateWrites} {
+	for name, blow := range map[string]func(*testing.T) []string{
+		"evictions": withEvictions, "late writes": withLateWrites,
+	} {
 		t.Run(name, func(t *testing.T) {
 			for i, f := range blow(t) {
 				if i == 5 {

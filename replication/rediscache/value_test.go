@@ -68,7 +68,8 @@ func TestVersionsCompareAsText(t *testing.T) {
 	w := newWorld()
 	w.put(0)
 	row, _ := w.latest(storeID(0))
-	ordered := []version{{0, 0}, {0, 9}, {0, 10}, {0, 1 << 53}, {0, 1<<53 + 1}, {0, math.MaxUint64}, {1, 0}, {1, 1}, {10, 0}, {math.MaxUint64, 0}}
+	ordered := []version{{0, 0}, {0, 9}, {0, 10}, {0, 1 << 53}, {0, 1<<53 + 1}, {0, math.MaxUint64}, {1, 0}, {1, 1},
+		{10, 0}, {math.MaxUint64, 0}}
 	last := ""
 	for _, v := range ordered {
 		text, err := encodeValue(fuzzOwner, storeID(0), value{v, &row.Store})

@@ -104,7 +104,8 @@ func (c *Cache) write(ctx context.Context, jobs []job) {
 			c.metrics.writes[unfit].Inc()
 			continue
 		}
-		replies = append(replies, pipe.Eval(bounded, script, []string{c.key(j.cell, j.id)}, text, c.ttl().Milliseconds(), j.bad))
+		replies = append(replies,
+			pipe.Eval(bounded, script, []string{c.key(j.cell, j.id)}, text, c.ttl().Milliseconds(), j.bad))
 	}
 	if len(replies) == 0 {
 		return

@@ -26,9 +26,11 @@ func benchID(i int) shortline.StoreID { return shortline.StoreID(fmt.Sprintf("st
 
 func benchStore(i, version int) *shortline.Store {
 	return &shortline.Store{
-		ID: benchID(i), Name: fmt.Sprintf("Corner Coffee %d, version %d", i, version), Brand: "Corner Coffee", Lat: 52.5, Lng: 13.4 + float64(i)/1e6,
+		ID: benchID(i), Name: fmt.Sprintf("Corner Coffee %d, version %d", i, version), Brand: "Corner Coffee",
+		Lat: 52.5, Lng: 13.4 + float64(i)/1e6,
 		Address:  &shortline.Address{Street: "Invalidenstraße 17", City: "Berlin", Postcode: "10115", Country: "DE"},
-		Timezone: "Europe/Berlin", Hours: "Mo-Fr 07:00-19:00; Sa 08:00-18:00", Tags: []string{"takeaway", "wheelchair"}, Phone: "+49 30 1234567",
+		Timezone: "Europe/Berlin", Hours: "Mo-Fr 07:00-19:00; Sa 08:00-18:00", Tags: []string{"takeaway", "wheelchair"},
+		Phone: "+49 30 1234567",
 	}
 }
 
@@ -48,7 +50,8 @@ func benchOpen(b *testing.B) *Store {
 	for i := 0; i < benchStores; i += 1000 {
 		var items []replication.Item
 		for j := i; j < i+1000; j++ {
-			items = append(items, replication.Item{Put: benchStore(j, 0)}, replication.Item{Queue: &shortline.QueueUpdate{ID: benchID(j), Length: &n}})
+			items = append(items, replication.Item{Put: benchStore(j, 0)},
+				replication.Item{Queue: &shortline.QueueUpdate{ID: benchID(j), Length: &n}})
 		}
 		if _, _, err := s.Commit(context.Background(), []replication.Write{{Items: items}}); err != nil {
 			b.Fatal(err)
@@ -80,7 +83,9 @@ func benchmarkCommitQueue(b *testing.B, n int) {
 		first, length := rng.IntN(benchStores), rng.IntN(40)
 		for i := range writes {
 			// Far apart, so that hardly two rows share a page.
-			writes[i].Items = []replication.Item{{Queue: &shortline.QueueUpdate{ID: benchID((first + i*7919) % benchStores), Length: &length}}}
+			writes[i].Items = []replication.Item{
+				{Queue: &shortline.QueueUpdate{ID: benchID((first + i*7919) % benchStores), Length: &length}},
+			}
 		}
 		if _, _, err := s.Commit(context.Background(), writes); err != nil {
 			b.Fatal(err)

@@ -19,11 +19,14 @@ import (
 // came of it, each with a handful of statements however many writes there are. A context that ends before COMMIT leaves
 // nothing; from there on it is not looked at. Writes that change nothing take no transaction number, and their token
 // covers everything committed before.
-func (s *Store) Commit(ctx context.Context, writes []replication.Write) ([]replication.Result, replication.Token, error) {
+func (s *Store) Commit(
+	ctx context.Context, writes []replication.Write,
+) ([]replication.Result, replication.Token, error) {
 	for i := range writes {
 		for j := range writes[i].Items {
 			if !writes[i].Items[j].OneField() {
-				return nil, replication.Token{}, fmt.Errorf("commit: item %d of write %d has not exactly one of queue, put, delete and key", j, i)
+				return nil, replication.Token{},
+					fmt.Errorf("commit: item %d of write %d has not exactly one of queue, put, delete and key", j, i)
 			}
 		}
 	}
@@ -31,7 +34,8 @@ func (s *Store) Commit(ctx context.Context, writes []replication.Write) ([]repli
 		return nil, replication.Token{}, err
 	}
 	defer func() { <-s.turn }()
-	c := commit{w: s.w, b: replication.Plan{Now: s.now().UTC().Truncate(time.Millisecond)}, numbers: map[shortline.StoreID]int64{}, results: make([]replication.Result, len(writes))}
+	c := commit{w: s.w, b: replication.Plan{Now: s.now().UTC().Truncate(time.Millisecond)},
+		numbers: map[shortline.StoreID]int64{}, results: make([]replication.Result, len(writes))}
 	err := s.w.transact(func() error {
 		if err := c.load(writes); err != nil {
 			return err
@@ -65,30 +69,40 @@ type commit struct {
 }
 
 var (
-	loadStores = newBulk(1, "WITH v(id) AS (", `) SELECT s.id, s.no, s.rev, s.deleted, s.service_s, q.rev, q.length, q.updated_at,
+	loadStores = newBulk(1, "WITH v(id) AS (",
+		`) SELECT s.id, s.no, s.rev, s.deleted, s.service_s, q.rev, q.length, q.updated_at,
 		q.hour, q.samples, q.sum, q.sumsq, q.min, q.max, q.served, q.busy_ms
 		FROM v CROSS JOIN stores s ON s.id = v.id LEFT JOIN queues q ON q.store = s.no`)
-	loadNotes   = newBulk(1, "WITH v(id) AS (", ") SELECT s.id, l.body FROM v CROSS JOIN stores s ON s.id = v.id JOIN lines l ON l.store = s.no")
-	loadBodies  = newBulk(1, "WITH v(id) AS (", ") SELECT s.id, s.body FROM v CROSS JOIN stores s ON s.id = v.id")
-	loadKeys    = newBulk(1, "WITH v(id) AS (", ") SELECT k.ID, k.Rev, k.Hash, k.Body FROM v CROSS JOIN keys k ON k.ID = v.id")
+	loadNotes = newBulk(1, "WITH v(id) AS (",
+		") SELECT s.id, l.body FROM v CROSS JOIN stores s ON s.id = v.id JOIN lines l ON l.store = s.no")
+	loadBodies = newBulk(1, "WITH v(id) AS (", ") SELECT s.id, s.body FROM v CROSS JOIN stores s ON s.id = v.id")
+	loadKeys   = newBulk(1, "WITH v(id) AS (",
+		") SELECT k.ID, k.Rev, k.Hash, k.Body FROM v CROSS JOIN keys k ON k.ID = v.id")
 	loadAnswers = newBulk(2, "WITH v(scope, key) AS (", `) SELECT i.scope, i.key, i.body_hash, i.answer, i.at, i.expires
 		FROM v CROSS JOIN idempotency i ON i.scope = v.scope AND i.key = v.key`)
 
-	storeStores = newBulk(6, "INSERT INTO stores (no, id, rev, deleted, service_s, body)", `ON CONFLICT (no) DO UPDATE SET
+	storeStores = newBulk(6, "INSERT INTO stores (no, id, rev, deleted, service_s, body)",
+		`ON CONFLICT (no) DO UPDATE SET
 		rev = excluded.rev, deleted = excluded.deleted, service_s = excluded.service_s, body = excluded.body`)
-	storeQueues = newBulk(12, "INSERT INTO queues (store, rev, length, updated_at, hour, samples, sum, sumsq, min, max, served, busy_ms)", `ON CONFLICT (store) DO UPDATE SET
+	storeQueues = newBulk(12,
+		"INSERT INTO queues (store, rev, length, updated_at, hour, samples, sum, sumsq, min, max, served, busy_ms)",
+		`ON CONFLICT (store) DO UPDATE SET
 		rev = excluded.rev, length = excluded.length, updated_at = excluded.updated_at, hour = excluded.hour,
 		samples = excluded.samples, sum = excluded.sum, sumsq = excluded.sumsq, min = excluded.min, max = excluded.max,
 		served = excluded.served, busy_ms = excluded.busy_ms`)
-	storeNotes   = newBulk(2, "INSERT INTO lines (store, body)", "ON CONFLICT (store) DO UPDATE SET body = excluded.body")
-	storeRollups = newBulk(7, "INSERT INTO rollups (store, hour, samples, sum, sumsq, min, max)", `ON CONFLICT (store, hour) DO UPDATE SET
+	storeNotes = newBulk(2, "INSERT INTO lines (store, body)",
+		"ON CONFLICT (store) DO UPDATE SET body = excluded.body")
+	storeRollups = newBulk(7, "INSERT INTO rollups (store, hour, samples, sum, sumsq, min, max)",
+		`ON CONFLICT (store, hour) DO UPDATE SET
 		samples = samples + excluded.samples, sum = sum + excluded.sum, sumsq = sumsq + excluded.sumsq,
 		min = min(min, excluded.min), max = max(max, excluded.max)`)
 	storeKeys = newBulk(4, "INSERT INTO keys (id, rev, hash, body)", `ON CONFLICT (id) DO UPDATE SET
 		rev = excluded.rev, body = excluded.body`)
-	storeAnswers = newBulk(6, "INSERT INTO idempotency (scope, key, body_hash, answer, at, expires)", `ON CONFLICT (scope, key) DO UPDATE SET
+	storeAnswers = newBulk(6, "INSERT INTO idempotency (scope, key, body_hash, answer, at, expires)",
+		`ON CONFLICT (scope, key) DO UPDATE SET
 		body_hash = excluded.body_hash, answer = excluded.answer, at = excluded.at, expires = excluded.expires`)
-	storeChanges = newBulk(13, "INSERT INTO changes (xid, id, epoch, kind, rev, at, subject, length, updated_at, queue_rev, hash, body, learned_s)", "")
+	storeChanges = newBulk(13, "INSERT INTO changes (xid, id, epoch, kind, rev, at, subject, length, updated_at, "+
+		"queue_rev, hash, body, learned_s)", "")
 )
 
 // load reads the control row and every row that the writes speak of.
@@ -206,7 +220,9 @@ func scanStoreRow(row []driver.Value) (_ *replication.PlanStore, no int64, err e
 	if !ok1 || !ok2 || !ok3 || !ok4 || !ok5 || rev < 1 {
 		return nil, 0, fmt.Errorf("store %v: its row is malformed", row[0])
 	}
-	r := &replication.PlanStore{ID: shortline.StoreID(id), Stored: true, Rev: uint64(rev), Live: deleted == 0, ServiceS: serviceS}
+	r := &replication.PlanStore{
+		ID: shortline.StoreID(id), Stored: true, Rev: uint64(rev), Live: deleted == 0, ServiceS: serviceS,
+	}
 	if row[5] == nil {
 		return r, no, nil
 	}
@@ -221,7 +237,8 @@ func scanQueue(r *replication.PlanStore, row []driver.Value) error {
 	if r.QueueGone = row[1] == nil; r.QueueGone {
 		row[1], row[2] = int64(0), int64(0)
 	}
-	if err := ints(row, &rev, &length, &at, &hour, &r.Newest.Samples, &r.Newest.Sum, &r.Newest.SumSq, &r.Newest.Min, &r.Newest.Max,
+	if err := ints(row, &rev, &length, &at, &hour, &r.Newest.Samples, &r.Newest.Sum, &r.Newest.SumSq,
+		&r.Newest.Min, &r.Newest.Max,
 		&r.Flow.Served, &r.Flow.BusyMS); err != nil {
 		return err
 	}
@@ -310,7 +327,8 @@ func (c *commit) store() error {
 	now := b.Now.UnixMilli()
 	for i := range b.Changes {
 		ch := &b.Changes[i]
-		c.w.add(c.xid, int64(i+1), c.epoch, int64(ch.Kind), int64(ch.Rev), now, ch.Subject, nil, nil, nil, nil, nil, nil)
+		c.w.add(c.xid, int64(i+1), c.epoch, int64(ch.Kind), int64(ch.Rev), now, ch.Subject, nil, nil,
+			nil, nil, nil, nil)
 		optional := c.w.args[len(c.w.args)-6:]
 		switch ch.Kind {
 		case shortline.QueueSet:
@@ -349,7 +367,9 @@ func (c *commit) store() error {
 
 func (c *commit) storeRows() error {
 	b := &c.b
-	stores := slices.SortedFunc(maps.Values(b.Stores), func(r, o *replication.PlanStore) int { return cmp.Compare(c.numbers[r.ID], c.numbers[o.ID]) })
+	stores := slices.SortedFunc(maps.Values(b.Stores), func(r, o *replication.PlanStore) int {
+		return cmp.Compare(c.numbers[r.ID], c.numbers[o.ID])
+	})
 	for _, r := range stores {
 		if r.Dirty {
 			c.w.add(c.numbers[r.ID], string(r.ID), int64(r.Rev), boolInt(!r.Live), r.ServiceS, r.Body)
@@ -363,7 +383,8 @@ func (c *commit) storeRows() error {
 			continue
 		}
 		n := &r.Newest
-		c.w.add(c.numbers[r.ID], int64(r.Queue.Rev), int64(r.Queue.Length), r.Queue.UpdatedAt.UnixMilli(), floorHour(r.Hour), n.Samples, n.Sum, n.SumSq, n.Min, n.Max,
+		c.w.add(c.numbers[r.ID], int64(r.Queue.Rev), int64(r.Queue.Length), r.Queue.UpdatedAt.UnixMilli(),
+			floorHour(r.Hour), n.Samples, n.Sum, n.SumSq, n.Min, n.Max,
 			r.Flow.Served, r.Flow.BusyMS)
 		if r.QueueGone {
 			row := c.w.args[len(c.w.args)-storeQueues.cols:]

@@ -149,7 +149,8 @@ func crashOnce(t *testing.T, killAt int) {
 	if err := cmd.Wait(); !errors.As(err, &exit) || exit.Sys().(syscall.WaitStatus).Signal() != syscall.SIGKILL {
 		t.Fatalf("the writer ended by itself: %v", err)
 	}
-	t.Logf("killed at acknowledgement %d of %d, %d had been sent: %d writes", killAt, crashWrites/crashBatch, len(acks), len(acks)*crashBatch)
+	t.Logf("killed at acknowledgement %d of %d, %d had been sent: %d writes",
+		killAt, crashWrites/crashBatch, len(acks), len(acks)*crashBatch)
 	checkAfterCrash(t, dir, acks)
 }
 
@@ -238,13 +239,15 @@ func checkFeed(page replication.Page, acks []string) (last map[shortline.StoreID
 			}
 			n := first + i
 			if got := feed[place{crashID(n), rev}]; got != (change{xid, n}) {
-				return nil, fmt.Errorf("acknowledged write %d (store %s, rev %d, transaction %d) is %+v in the feed", n, crashID(n), rev, xid, got)
+				return nil, fmt.Errorf("acknowledged write %d (store %s, rev %d, transaction %d) is %+v in the feed",
+					n, crashID(n), rev, xid, got)
 			}
 		}
 	}
 	// Whole transactions or nothing; at most one of them was not acknowledged in time.
 	if len(feed)%crashBatch != 0 || len(feed) < len(acks)*crashBatch || len(feed) > (len(acks)+1)*crashBatch {
-		return nil, fmt.Errorf("%d writes are in the feed after %d acknowledged groups of %d", len(feed), len(acks), crashBatch)
+		return nil, fmt.Errorf("%d writes are in the feed after %d acknowledged groups of %d",
+			len(feed), len(acks), crashBatch)
 	}
 	return last, nil
 }

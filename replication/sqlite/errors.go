@@ -40,7 +40,8 @@ func remedy(err error, dir string) string {
 	}
 	switch e.Code {
 	case sqlite3.ErrCorrupt, sqlite3.ErrNotADB:
-		return "the database in " + dir + " is damaged; stop shortline, keep a copy of the folder, then restore a backup, or save what can be read with: sqlite3 " +
+		return "the database in " + dir + " is damaged; stop shortline, keep a copy of the folder, " +
+			"then restore a backup, or save what can be read with: sqlite3 " +
 			dbName + " .recover"
 	case sqlite3.ErrReadonly, sqlite3.ErrPerm, sqlite3.ErrCantOpen, sqlite3.ErrAuth:
 		return rightsRemedy(dir)
@@ -55,11 +56,13 @@ func remedy(err error, dir string) string {
 }
 
 func rightsRemedy(dir string) string {
-	return "check that the files in " + dir + " belong to the user that runs shortline (chown -R), and that the disk is not mounted read-only"
+	return "check that the files in " + dir +
+		" belong to the user that runs shortline (chown -R), and that the disk is not mounted read-only"
 }
 
 func diskFull(e sqlite3.Error) bool {
-	return e.Code == sqlite3.ErrFull || e.Code == sqlite3.ErrIoErr && (e.SystemErrno == syscall.ENOSPC || e.SystemErrno == syscall.EDQUOT)
+	return e.Code == sqlite3.ErrFull || e.Code == sqlite3.ErrIoErr &&
+		(e.SystemErrno == syscall.ENOSPC || e.SystemErrno == syscall.EDQUOT)
 }
 
 // commitFailure says what is known when COMMIT itself failed. A full disk and a lock that was not given stop it before its
@@ -67,7 +70,8 @@ func diskFull(e sqlite3.Error) bool {
 // the disk and count again when the file is next opened after a crash.
 func commitFailure(err error) error {
 	var e sqlite3.Error
-	if errors.As(err, &e) && (e.Code == sqlite3.ErrFull || e.Code == sqlite3.ErrBusy || e.Code == sqlite3.ErrConstraint) {
+	if errors.As(err, &e) &&
+		(e.Code == sqlite3.ErrFull || e.Code == sqlite3.ErrBusy || e.Code == sqlite3.ErrConstraint) {
 		return err
 	}
 	return fmt.Errorf("%w: %w", replication.ErrOutcomeUnknown, err)

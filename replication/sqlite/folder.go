@@ -20,7 +20,9 @@ func lockFolder(dir string) (*os.File, error) {
 	f, err := os.OpenFile(filepath.Join(dir, lockName), os.O_RDWR|os.O_CREATE, 0o600)
 	switch {
 	case errors.Is(err, fs.ErrPermission), errors.Is(err, syscall.EROFS):
-		return nil, fmt.Errorf("data folder %s is not writable by user id %d: change its owner (chown -R) or pass another --data: %w", dir, os.Geteuid(), err)
+		return nil,
+			fmt.Errorf("data folder %s is not writable by user id %d: change its owner (chown -R) or pass "+
+				"another --data: %w", dir, os.Geteuid(), err)
 	case err != nil:
 		return nil, fmt.Errorf("data folder %s: %w", dir, err)
 	}
@@ -28,9 +30,13 @@ func lockFolder(dir string) (*os.File, error) {
 	switch {
 	case errors.Is(err, syscall.EWOULDBLOCK):
 		owner := lockOwner(f)
-		return nil, errors.Join(fmt.Errorf("data folder %s is in use by another shortline (pid %s); stop it or pass another --data", dir, owner), f.Close())
+		return nil,
+			errors.Join(
+				fmt.Errorf("data folder %s is in use by another shortline (pid %s); stop it or pass another --data",
+					dir, owner), f.Close())
 	case err != nil:
-		return nil, errors.Join(fmt.Errorf("data folder %s cannot be locked; it must be on a local disk: %w", dir, err), f.Close())
+		return nil, errors.Join(fmt.Errorf("data folder %s cannot be locked; it must be on a local disk: %w", dir, err),
+			f.Close())
 	}
 	if err = f.Truncate(0); err == nil {
 		_, err = f.WriteAt([]byte(strconv.Itoa(os.Getpid())+"\n"), 0)
@@ -63,12 +69,14 @@ func makeFolder(dir string) error {
 	case err == nil, errors.Is(err, syscall.ENOTDIR):
 		return fmt.Errorf("data folder %s is a file, or lies below one: pass another --data", dir)
 	case errors.Is(err, fs.ErrPermission):
-		return fmt.Errorf("data folder %s cannot be reached by user id %d: change the rights of the folders above it or pass another --data: %w", dir, os.Geteuid(), err)
+		return fmt.Errorf("data folder %s cannot be reached by user id %d: change the rights of the folders above it "+
+			"or pass another --data: %w", dir, os.Geteuid(), err)
 	case !errors.Is(err, fs.ErrNotExist):
 		return fmt.Errorf("data folder %s: %w", dir, err)
 	}
 	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return fmt.Errorf("data folder %s cannot be made by user id %d: make it by hand or pass another --data: %w", dir, os.Geteuid(), err)
+		return fmt.Errorf("data folder %s cannot be made by user id %d: make it by hand or pass another --data: %w",
+			dir, os.Geteuid(), err)
 	}
 	parent, err := os.Open(filepath.Dir(dir))
 	if err != nil {

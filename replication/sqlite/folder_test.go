@@ -160,7 +160,8 @@ func TestOpenRefusesAndChangesNothing(t *testing.T) {
 		}, []string{"damaged", ".recover"}},
 		{"a folder in its place", func(t *testing.T, dir string) {
 			path := filepath.Join(dir, dbName)
-			if err := errors.Join(os.Remove(path), os.Mkdir(path, 0o700), os.WriteFile(path+"/x", nil, 0o600)); err != nil {
+			if err := errors.Join(os.Remove(path), os.Mkdir(path, 0o700),
+				os.WriteFile(path+"/x", nil, 0o600)); err != nil {
 				t.Fatal(err)
 			}
 		}, []string{"is not a file", "move it away"}},
@@ -253,7 +254,8 @@ func TestOpenRefusesFilesThatAreNotOurs(t *testing.T) {
 		if err := s.Close(); err != nil {
 			t.Fatal(err)
 		}
-		err := errors.Join(os.Chmod(filepath.Dir(dir), 0o755), os.Chmod(dir, 0o777), os.Chmod(filepath.Join(dir, lockName), 0o666), os.Chmod(filepath.Join(dir, dbName), mode))
+		err := errors.Join(os.Chmod(filepath.Dir(dir), 0o755), os.Chmod(dir, 0o777),
+			os.Chmod(filepath.Join(dir, lockName), 0o666), os.Chmod(filepath.Join(dir, dbName), mode))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -434,9 +436,12 @@ func TestDamagedRowsAreNamed(t *testing.T) {
 		sql, words string
 		read       func() error
 	}{
-		{"UPDATE changes SET kind = 99 WHERE xid = 2 AND id = 2", "change (2, 2): its kind is 99", func() error { _, err := s.Changes(ctx, replication.Cursor{}, 10); return err }},
-		{"UPDATE stores SET body = '{' WHERE id = 'b'", "store b", func() error { _, err := s.Snapshot(ctx, "", 10); return err }},
-		{"UPDATE stores SET body = (SELECT body FROM stores WHERE id = 'a') WHERE id = 'b'", `store b: its body is that of store "a"`,
+		{"UPDATE changes SET kind = 99 WHERE xid = 2 AND id = 2", "change (2, 2): its kind is 99",
+			func() error { _, err := s.Changes(ctx, replication.Cursor{}, 10); return err }},
+		{"UPDATE stores SET body = '{' WHERE id = 'b'", "store b",
+			func() error { _, err := s.Snapshot(ctx, "", 10); return err }},
+		{"UPDATE stores SET body = (SELECT body FROM stores WHERE id = 'a') WHERE id = 'b'",
+			`store b: its body is that of store "a"`,
 			func() error { _, err := s.Rows(ctx, []shortline.StoreID{"b"}); return err }},
 	} {
 		if err := s.w.exec(c.sql); err != nil {
@@ -495,13 +500,16 @@ func TestOpenMigratesAnOldFolder(t *testing.T) {
 			}
 			three := 3
 			of := func(u shortline.QueueUpdate) replication.Item { return replication.Item{Queue: &u} }
-			again, _, err := s.Commit(t.Context(), []replication.Write{{Items: []replication.Item{of(shortline.QueueUpdate{ID: "a", Length: &three})},
-				Idempotency: &replication.Idempotency{Scope: "s", Key: "k", TTL: time.Hour}}})
-			if err != nil || !again[0].Replayed || again[0].Items[0].Queue.Queue.Length != 4 || again[0].Items[0].Queue.Notes != nil {
+			again, _, err := s.Commit(t.Context(),
+				[]replication.Write{{Items: []replication.Item{of(shortline.QueueUpdate{ID: "a", Length: &three})},
+					Idempotency: &replication.Idempotency{Scope: "s", Key: "k", TTL: time.Hour}}})
+			if err != nil || !again[0].Replayed || again[0].Items[0].Queue.Queue.Length != 4 ||
+				again[0].Items[0].Queue.Notes != nil {
 				t.Errorf("a request of before is answered with %+v, %v", again, err)
 			}
 			until := time.Now().Add(time.Hour)
-			res := commitOne(t, s, of(shortline.QueueUpdate{ID: "a", Length: &three}), of(shortline.QueueUpdate{ID: "a", ClosedUntil: &until}))
+			res := commitOne(t, s, of(shortline.QueueUpdate{ID: "a", Length: &three}),
+				of(shortline.QueueUpdate{ID: "a", ClosedUntil: &until}))
 			if q := res[1].Queue; q == nil || q.Queue.Rev != 8 || q.Queue.Length != 3 || q.Notes == nil {
 				t.Errorf("updates make %+v", res)
 			}
@@ -525,9 +533,12 @@ func makeFolderOf(t *testing.T, dir string, version int, more []string) {
 	}
 	for _, sql := range append([]string{
 		`INSERT INTO stores VALUES (1, 'a', 3, 0, 0, '{"id":"a","name":"A","lat":1,"lng":2}')`,
-		"INSERT INTO queues (store, rev, length, updated_at, hour, samples, sum, sumsq, min, max) VALUES (1, 7, 4, 1000, 0, 1, 4, 16, 4, 4)",
-		"INSERT INTO changes (xid, id, epoch, kind, rev, at, subject, length, updated_at) VALUES (2, 1, 1, 3, 7, 1000, 'a', 4, 1000)",
-		`INSERT INTO idempotency VALUES ('s', 'k', zeroblob(32), '[{"status":6,"queue":{"queue":{"Length":4,"UpdatedAt":"1970-01-01T00:00:01Z","Rev":7},"applied":true}}]', 1000, 9e12)`,
+		"INSERT INTO queues (store, rev, length, updated_at, hour, samples, sum, sumsq, min, max) VALUES (1, 7, 4, " +
+			"1000, 0, 1, 4, 16, 4, 4)",
+		"INSERT INTO changes (xid, id, epoch, kind, rev, at, subject, length, updated_at) VALUES (2, 1, 1, 3, 7, " +
+			"1000, 'a', 4, 1000)",
+		`INSERT INTO idempotency VALUES ('s', 'k', zeroblob(32), '[{"status":6,"queue":{"queue":{"Length":4,` +
+			`"UpdatedAt":"1970-01-01T00:00:01Z","Rev":7},"applied":true}}]', 1000, 9e12)`,
 		"UPDATE control SET next_store = 2, last_xid = 2",
 	}, more...) {
 		if err := w.exec(sql); err != nil {

@@ -132,11 +132,12 @@ func (s *Store) moveAnswers(each func(*replication.Plan) error) error {
 	for last := (replication.AnswerID{}); ; {
 		c, answers := commit{w: s.w}, map[replication.AnswerID]bool{}
 		s.w.add(last.Scope, last.Key, int64(chunk))
-		err := s.w.query("SELECT scope, key FROM idempotency WHERE (scope, key) > (?, ?) ORDER BY scope, key LIMIT ?", s.w.take(), func(row []driver.Value) error {
-			last = replication.AnswerID{Scope: fmt.Sprint(row[0]), Key: fmt.Sprint(row[1])}
-			answers[last] = true
-			return nil
-		})
+		err := s.w.query("SELECT scope, key FROM idempotency WHERE (scope, key) > (?, ?) ORDER BY scope, key LIMIT ?",
+			s.w.take(), func(row []driver.Value) error {
+				last = replication.AnswerID{Scope: fmt.Sprint(row[0]), Key: fmt.Sprint(row[1])}
+				answers[last] = true
+				return nil
+			})
 		if err := errors.Join(err, c.loadAnswers(answers)); err != nil {
 			return s.explain("read answers", err)
 		}
@@ -157,11 +158,12 @@ func (s *Store) moveStores(after string) (_ *replication.Plan, last string, err 
 	c := commit{w: s.w, numbers: map[shortline.StoreID]int64{}}
 	ids := map[shortline.StoreID]bool{}
 	s.w.add(after, int64(chunk))
-	err = s.w.query("SELECT id FROM stores WHERE id > ? ORDER BY id LIMIT ?", s.w.take(), func(row []driver.Value) error {
-		last = fmt.Sprint(row[0])
-		ids[shortline.StoreID(last)] = true
-		return nil
-	})
+	err = s.w.query("SELECT id FROM stores WHERE id > ? ORDER BY id LIMIT ?", s.w.take(),
+		func(row []driver.Value) error {
+			last = fmt.Sprint(row[0])
+			ids[shortline.StoreID(last)] = true
+			return nil
+		})
 	if err != nil || last == "" {
 		return nil, "", err
 	}
@@ -180,13 +182,14 @@ func (s *Store) moveStores(after string) (_ *replication.Plan, last string, err 
 	}
 	c.b.Rollups = map[replication.RollupID]*replication.Sums{}
 	s.w.add(after, last)
-	err = s.w.query(`SELECT s.id, r.hour, r.samples, r.sum, r.sumsq, r.min, r.max FROM stores s JOIN rollups r ON r.store = s.no
+	err = s.w.query(
+		`SELECT s.id, r.hour, r.samples, r.sum, r.sumsq, r.min, r.max FROM stores s JOIN rollups r ON r.store = s.no
 		WHERE s.id > ? AND s.id <= ?`, s.w.take(), func(row []driver.Value) error {
-		var hour int64
-		var sums replication.Sums
-		err := ints(row[1:], &hour, &sums.Samples, &sums.Sum, &sums.SumSq, &sums.Min, &sums.Max)
-		c.b.Rollups[replication.RollupID{Store: shortline.StoreID(fmt.Sprint(row[0])), Hour: hourAt(hour)}] = &sums
-		return err
-	})
+			var hour int64
+			var sums replication.Sums
+			err := ints(row[1:], &hour, &sums.Samples, &sums.Sum, &sums.SumSq, &sums.Min, &sums.Max)
+			c.b.Rollups[replication.RollupID{Store: shortline.StoreID(fmt.Sprint(row[0])), Hour: hourAt(hour)}] = &sums
+			return err
+		})
 	return &c.b, last, err
 }

@@ -44,16 +44,17 @@ func (s *Store) pruneChanges(before time.Time) (more bool, err error) {
 		var last replication.Cursor
 		n, stop := 0, false
 		w.add(int64(pruneChunk))
-		err := w.query("SELECT xid, id, at FROM changes ORDER BY xid, id LIMIT ?", w.take(), func(row []driver.Value) error {
-			var xid, id, at int64
-			err := ints(row, &xid, &id, &at)
-			stop = stop || at >= before.UnixMilli()
-			if !stop {
-				n++
-				last = replication.Cursor{XID: uint64(xid), ID: uint64(id)}
-			}
-			return err
-		})
+		err := w.query("SELECT xid, id, at FROM changes ORDER BY xid, id LIMIT ?", w.take(),
+			func(row []driver.Value) error {
+				var xid, id, at int64
+				err := ints(row, &xid, &id, &at)
+				stop = stop || at >= before.UnixMilli()
+				if !stop {
+					n++
+					last = replication.Cursor{XID: uint64(xid), ID: uint64(id)}
+				}
+				return err
+			})
 		if err != nil || n == 0 {
 			return err
 		}

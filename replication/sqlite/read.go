@@ -21,7 +21,8 @@ import (
 type readConnector struct{ path string }
 
 func (c readConnector) Connect(context.Context) (driver.Conn, error) {
-	return openConn(c.path, url.Values{"mode": {"rw"}, "_query_only": {"1"}, "_cache_size": {strconv.Itoa(-readerCacheKiB)}})
+	return openConn(c.path,
+		url.Values{"mode": {"rw"}, "_query_only": {"1"}, "_cache_size": {strconv.Itoa(-readerCacheKiB)}})
 }
 
 func (c readConnector) Driver() driver.Driver { return &sqlite3.SQLiteDriver{} }
@@ -30,7 +31,8 @@ func (c readConnector) Driver() driver.Driver { return &sqlite3.SQLiteDriver{} }
 type reads struct{ head, snapshot, keys, changes, rows, rollups *sql.Stmt }
 
 func (r *reads) prepare(ctx context.Context, db *sql.DB) error {
-	const row = "SELECT s.id, s.rev, s.deleted, s.body, q.rev, q.length, q.updated_at, q.served, q.busy_ms, l.body FROM stores s LEFT JOIN queues q ON q.store = s.no LEFT JOIN lines l ON l.store = s.no WHERE "
+	const row = "SELECT s.id, s.rev, s.deleted, s.body, q.rev, q.length, q.updated_at, q.served, q.busy_ms, " +
+		"l.body FROM stores s LEFT JOIN queues q ON q.store = s.no LEFT JOIN lines l ON l.store = s.no WHERE "
 	for _, p := range []struct {
 		to  **sql.Stmt
 		sql string
@@ -99,7 +101,9 @@ func scanAll(rows *sql.Rows, each func(row []any) error) error {
 // Head implements replication.Source. Transactions commit one after the other, so nothing is ever visible out of turn.
 func (s *Store) Head(ctx context.Context) (replication.Head, error) {
 	var epoch, last int64
-	err := s.query(ctx, "read the control row", s.read.head, nil, func(row []any) error { return ints(row, &epoch, &last) })
+	err := s.query(ctx, "read the control row", s.read.head, nil, func(row []any) error {
+		return ints(row, &epoch, &last)
+	})
 	if err == nil && epoch == 0 {
 		err = s.explain("read the control row", errNoControl)
 	}
@@ -129,7 +133,9 @@ func (s *Store) Rows(ctx context.Context, ids []shortline.StoreID) ([]replicatio
 	return s.rows(ctx, "read stores", s.read.rows, len(ids), string(list))
 }
 
-func (s *Store) rows(ctx context.Context, doing string, st *sql.Stmt, atMost int, args ...any) ([]replication.Row, error) {
+func (s *Store) rows(
+	ctx context.Context, doing string, st *sql.Stmt, atMost int, args ...any,
+) ([]replication.Row, error) {
 	out := make([]replication.Row, 0, min(atMost, 1000))
 	err := s.query(ctx, doing, st, args, func(columns []any) error {
 		row, err := scanRow(columns)
@@ -173,7 +179,9 @@ func scanRow(row []any) (r replication.Row, err error) {
 	if err := ints(row[5:], &n, &at, &flow.Served, &flow.BusyMS); err != nil {
 		return r, fmt.Errorf("store %s: its queue: %w", id, err)
 	}
-	r.Queue = &shortline.Queue{Length: int(n), UpdatedAt: time.UnixMilli(at).UTC(), Rev: r.QueueRev, LearnedS: flow.ServiceS()}
+	r.Queue = &shortline.Queue{
+		Length: int(n), UpdatedAt: time.UnixMilli(at).UTC(), Rev: r.QueueRev, LearnedS: flow.ServiceS(),
+	}
 	return r, nil
 }
 
@@ -241,28 +249,31 @@ func (s *Store) Keys(ctx context.Context) ([]shortline.Key, error) {
 func (s *Store) Changes(ctx context.Context, after replication.Cursor, limit int) (replication.Page, error) {
 	var page replication.Page
 	limit = max(limit, 1)
-	err := s.query(ctx, "read changes", s.read.changes, []any{int64(after.XID), int64(after.ID), limit + 1}, func(row []any) error {
-		var epoch, last, xid, id int64
-		if err := ints(row, &epoch, &last, &xid, &id); err != nil {
-			return fmt.Errorf("the control row: %w", err)
-		}
-		page.Head = headOf(epoch, last)
-		if p := (replication.Cursor{XID: uint64(xid), ID: uint64(id)}); after.XID < p.XID || after.XID == p.XID && after.ID < p.ID {
-			return fmt.Errorf("%w: asked for what comes after (%d, %d), kept is what comes after (%d, %d)", replication.ErrPruned, after.XID, after.ID, p.XID, p.ID)
-		}
-		switch row = row[4:]; {
-		case row[0] == nil: // no change, only the control row
-		case len(page.Changes) == limit:
-			page.More = true
-		default:
-			ch, err := scanChange(row)
-			if err != nil {
-				return fmt.Errorf("change (%v, %v): %w", row[0], row[1], err)
+	err := s.query(ctx, "read changes", s.read.changes, []any{int64(after.XID), int64(after.ID), limit + 1},
+		func(row []any) error {
+			var epoch, last, xid, id int64
+			if err := ints(row, &epoch, &last, &xid, &id); err != nil {
+				return fmt.Errorf("the control row: %w", err)
 			}
-			page.Changes = append(page.Changes, ch)
-		}
-		return nil
-	})
+			page.Head = headOf(epoch, last)
+			if p := (replication.Cursor{XID: uint64(xid), ID: uint64(id)}); after.XID < p.XID ||
+				after.XID == p.XID && after.ID < p.ID {
+				return fmt.Errorf("%w: asked for what comes after (%d, %d), kept is what comes after (%d, %d)",
+					replication.ErrPruned, after.XID, after.ID, p.XID, p.ID)
+			}
+			switch row = row[4:]; {
+			case row[0] == nil: // no change, only the control row
+			case len(page.Changes) == limit:
+				page.More = true
+			default:
+				ch, err := scanChange(row)
+				if err != nil {
+					return fmt.Errorf("change (%v, %v): %w", row[0], row[1], err)
+				}
+				page.Changes = append(page.Changes, ch)
+			}
+			return nil
+		})
 	if err == nil && page.Head.Epoch == 0 {
 		err = s.explain("read changes", errNoControl)
 	}
@@ -327,16 +338,18 @@ func scanChange(row []any) (ch shortline.Change, err error) {
 // Rollups implements replication.Store. A deleted store keeps its hours.
 func (s *Store) Rollups(ctx context.Context, id shortline.StoreID, from, to time.Time) ([]replication.Rollup, error) {
 	var out []replication.Rollup
-	err := s.query(ctx, "read rollups", s.read.rollups, []any{string(id), ceilHour(from), ceilHour(to)}, func(row []any) error {
-		var hour, samples, lo, hi int64
-		var u replication.Rollup
-		if err := ints(row, &hour, &samples, &u.Sum, &u.SumSq, &lo, &hi); err != nil {
-			return fmt.Errorf("store %s: %w", id, err)
-		}
-		u.Hour, u.Samples, u.Min, u.Max = time.UnixMilli(hour*millisecondsPerHour).UTC(), int(samples), int(lo), int(hi)
-		out = append(out, u)
-		return nil
-	})
+	err := s.query(ctx, "read rollups", s.read.rollups, []any{string(id), ceilHour(from), ceilHour(to)},
+		func(row []any) error {
+			var hour, samples, lo, hi int64
+			var u replication.Rollup
+			if err := ints(row, &hour, &samples, &u.Sum, &u.SumSq, &lo, &hi); err != nil {
+				return fmt.Errorf("store %s: %w", id, err)
+			}
+			u.Hour, u.Samples, u.Min, u.Max = time.UnixMilli(hour*millisecondsPerHour).UTC(), int(samples),
+				int(lo), int(hi)
+			out = append(out, u)
+			return nil
+		})
 	if err != nil {
 		return nil, err
 	}

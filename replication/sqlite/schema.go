@@ -117,7 +117,8 @@ func inspect(path string) (version int, err error) {
 	case errors.Is(err, fs.ErrNotExist) || err == nil && info.Mode().IsRegular() && info.Size() == 0:
 		// SQLite would throw away a log without its file.
 		if log, err := os.Stat(path + "-wal"); err == nil && log.Size() > 0 {
-			return 0, fmt.Errorf("%s is missing or empty, but its log %s-wal is there: put the file back beside its log, or move the log away to start anew; nothing was changed", path, dbName)
+			return 0, fmt.Errorf("%s is missing or empty, but its log %s-wal is there: put the file back beside its "+
+				"log, or move the log away to start anew; nothing was changed", path, dbName)
 		}
 		return 0, nil
 	case err != nil:
@@ -135,9 +136,12 @@ func inspect(path string) (version int, err error) {
 	case app == 0 && version == 0 && tables == 0:
 		return 0, nil // a start that was cut off before the first table
 	case app != applicationID || version < 1:
-		return 0, fmt.Errorf("%s is a database of another program: move it away or pass another --data; nothing was changed", path)
+		return 0,
+			fmt.Errorf("%s is a database of another program: move it away or pass another --data; nothing was changed",
+				path)
 	case version > len(migrations):
-		return 0, fmt.Errorf("data folder %s was written by a newer shortline (schema %d, this one knows %d): upgrade the binary or pass another --data; nothing was changed", dir, version, len(migrations))
+		return 0, fmt.Errorf("data folder %s was written by a newer shortline (schema %d, this one knows %d): "+
+			"upgrade the binary or pass another --data; nothing was changed", dir, version, len(migrations))
 	}
 	return version, nil
 }
@@ -154,7 +158,8 @@ func checkMagic(path string) error {
 		return err
 	}
 	if !bytes.Equal(head, []byte(magic)) {
-		return fmt.Errorf("%s is not an SQLite database: it is damaged at its start or something else; restore a backup, move it away or pass another --data; nothing was changed", path)
+		return fmt.Errorf("%s is not an SQLite database: it is damaged at its start or something else; "+
+			"restore a backup, move it away or pass another --data; nothing was changed", path)
 	}
 	return nil
 }
@@ -174,7 +179,8 @@ func identify(path string) (app, version, tables int, err error) {
 		sql string
 		to  *int
 	}{
-		{"PRAGMA application_id", &app}, {"PRAGMA user_version", &version}, {"SELECT count(*) FROM sqlite_schema", &tables},
+		{"PRAGMA application_id", &app}, {"PRAGMA user_version", &version},
+		{"SELECT count(*) FROM sqlite_schema", &tables},
 	} {
 		v, err := w.value(q.sql)
 		if err != nil {
@@ -208,7 +214,8 @@ func (w *writer) migrate(version int, now time.Time) error {
 			return w.exec(fmt.Sprintf("PRAGMA application_id=%d; PRAGMA user_version=%d", applicationID, version+1))
 		})
 		if err != nil {
-			return fmt.Errorf("migrate from schema %d to %d, which left the file as it was: %w", version, version+1, err)
+			return fmt.Errorf("migrate from schema %d to %d, which left the file as it was: %w",
+				version, version+1, err)
 		}
 	}
 	return nil

@@ -125,7 +125,8 @@ func (s *Store) open(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	s.log.Info("data folder opened", "dir", s.dir, "schema", len(migrations), "created", version == 0, "epoch", head.Epoch, "horizon", head.Horizon)
+	s.log.Info("data folder opened", "dir", s.dir, "schema", len(migrations), "created", version == 0,
+		"epoch", head.Epoch, "horizon", head.Horizon)
 	return nil
 }
 

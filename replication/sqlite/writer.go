@@ -79,7 +79,8 @@ func (w *writer) configure() error {
 		return err
 	}
 	if mode != "wal" {
-		return fmt.Errorf("the file system has no shared memory for SQLite's log (journal mode %v): put the data folder on a local disk", mode)
+		return fmt.Errorf("the file system has no shared memory for SQLite's log (journal mode %v): "+
+			"put the data folder on a local disk", mode)
 	}
 	if sync, err := w.value("PRAGMA synchronous"); err != nil || sync != int64(2) {
 		return errors.Join(fmt.Errorf("synchronous is %v and not FULL", sync), err)

@@ -21,7 +21,9 @@ func checkFlow(r *rig) {
 	from := r.clock.now().Truncate(time.Millisecond).Add(-steps * every)
 	lengths := [...]int{4, 3, 6, 5, 5, 2, 0, 3, 7, 4}
 	update := func(id shortline.StoreID, i int) shortline.QueueUpdate {
-		u := shortline.QueueUpdate{ID: id, Length: &lengths[i%len(lengths)], ObservedAt: from.Add(time.Duration(i) * every)}
+		u := shortline.QueueUpdate{
+			ID: id, Length: &lengths[i%len(lengths)], ObservedAt: from.Add(time.Duration(i) * every),
+		}
 		if i%10 == 4 {
 			u.Length, u.Delta = nil, new(-1)
 		}

@@ -40,7 +40,9 @@ func checkIdempotency(r *rig) {
 		r.Helper()
 		r.clock.advance(time.Minute)
 		results, _ := r.commit(replication.Write{
-			Items:       []replication.Item{delta("a", -15), delta("a", 4), length("nowhere", 1), put(place("new", "New")), del("gone")},
+			Items: []replication.Item{
+				delta("a", -15), delta("a", 4), length("nowhere", 1), put(place("new", "New")), del("gone"),
+			},
 			Idempotency: keyed(scope, key, body, time.Hour),
 		})
 		return results[0]
@@ -59,7 +61,9 @@ func checkIdempotency(r *rig) {
 	expect(r, "length after a mismatch", r.mustRow("a").Queue.Length, 4)
 	sameAnswer(r, "the request after a mismatch", again("scope", "key", 1), first)
 
-	for _, other := range []replication.Result{again("other scope", "key", 1), again("scope", "other key", 1), again("", "scopekey", 3)} {
+	for _, other := range []replication.Result{
+		again("other scope", "key", 1), again("scope", "other key", 1), again("", "scopekey", 3),
+	} {
 		if other.Replayed || other.Err != nil {
 			r.Errorf("another scope or key got %+v", other)
 		}
@@ -69,7 +73,9 @@ func checkIdempotency(r *rig) {
 	sameAnswer(r, "an odd key again", again(odd, odd, 9), first)
 
 	// A write that applies nothing is remembered all the same: the store may be there the next time.
-	missing := replication.Write{Items: []replication.Item{length("later", 1)}, Idempotency: keyed("s", "missing", 1, time.Hour)}
+	missing := replication.Write{
+		Items: []replication.Item{length("later", 1)}, Idempotency: keyed("s", "missing", 1, time.Hour),
+	}
 	results, _ := r.commit(missing)
 	r.item(put(place("later", "Later")))
 	repeated, token := r.commit(missing)
@@ -95,7 +101,9 @@ func checkIdempotencyExpires(r *rig) {
 	r.items(put(place("a", "A")))
 	add := func(key string, body byte, ttl time.Duration) replication.Result {
 		r.Helper()
-		results, _ := r.commit(replication.Write{Items: []replication.Item{delta("a", 1)}, Idempotency: keyed("s", key, body, ttl)})
+		results, _ := r.commit(replication.Write{
+			Items: []replication.Item{delta("a", 1)}, Idempotency: keyed("s", key, body, ttl),
+		})
 		return results[0]
 	}
 	day := add("day", 1, 24*time.Hour)

@@ -47,7 +47,8 @@ func checkWithdrawn(r *rig) {
 	start := r.here()
 	r.items(put(place("a", "A")), length("a", 5))
 	res := r.item(withdraw("a"))
-	if q := res.Queue; q == nil || !q.Applied || q.Clamped || q.Queue.Length != shortline.Withdrawn || q.Queue.Rev != 2 {
+	if q := res.Queue; q == nil || !q.Applied || q.Clamped || q.Queue.Length != shortline.Withdrawn ||
+		q.Queue.Rev != 2 {
 		r.Fatalf("a withdrawal made %+v", res)
 	}
 	expect(r, "length after a withdrawal", r.mustRow("a").Queue.Length, shortline.Withdrawn)
@@ -59,7 +60,9 @@ func checkWithdrawn(r *rig) {
 		r.Errorf("the samples are %+v, want 4, none of them of a withdrawal", got)
 	}
 	old := r.clock.now().Add(-time.Minute)
-	expect(r, "reason of a withdrawal of long ago", r.item(queue(shortline.QueueUpdate{ID: "a", Withdraw: true, ObservedAt: old})).Queue.Reason, shortline.ReasonOlder)
+	expect(r, "reason of a withdrawal of long ago",
+		r.item(queue(shortline.QueueUpdate{ID: "a", Withdraw: true, ObservedAt: old})).Queue.Reason,
+		shortline.ReasonOlder)
 	r.item(put(slow("b")))
 	expect(r, "rev of a withdrawal of what was never reported", r.item(withdraw("b")).Queue.Queue.Rev, 1)
 	r.reopen()
@@ -76,9 +79,11 @@ func checkWaits(r *rig) {
 	for _, c := range []struct {
 		id           shortline.StoreID
 		wait, length int
-	}{{"a", 425, 10}, {"a", 1, 1}, {"a", 0, 0}, {"a", 600, 14}, {"b", 600, 10}, {"b", 29, 1}, {"b", 91, 2}, {"fast", 600, shortline.MaxQueueLength}} {
+	}{{"a", 425, 10}, {"a", 1, 1}, {"a", 0, 0}, {"a", 600, 14}, {"b", 600, 10}, {"b", 29, 1}, {"b", 91, 2},
+		{"fast", 600, shortline.MaxQueueLength}} {
 		res := r.item(wait(c.id, c.wait)).Queue
-		if res == nil || !res.Applied || res.Queue.Length != c.length || res.Notes == nil || res.Notes.WaitS != c.wait || res.Notes.WaitRev != res.Queue.Rev {
+		if res == nil || !res.Applied || res.Queue.Length != c.length || res.Notes == nil ||
+			res.Notes.WaitS != c.wait || res.Notes.WaitRev != res.Queue.Rev {
 			r.Errorf("a wait of %d s at %s made %+v, want %d people and the wait", c.wait, c.id, res, c.length)
 		}
 		row := r.mustRow(c.id)
@@ -91,7 +96,8 @@ func checkWaits(r *rig) {
 	row := r.mustRow("a")
 	expect(r, "wait after two", notesOf(&row).WaitS, 200)
 	older := 900
-	late := r.item(queue(shortline.QueueUpdate{ID: "a", WaitS: &older, ObservedAt: r.clock.now().Add(-time.Hour)})).Queue
+	late := r.item(queue(shortline.QueueUpdate{ID: "a", WaitS: &older, ObservedAt: r.clock.now().Add(-time.Hour)})).
+		Queue
 	if late.Applied || late.Notes == nil || late.Notes.WaitS != 200 {
 		r.Errorf("an older wait made %+v, want what was there", late)
 	}
@@ -206,7 +212,8 @@ func checkClosedUntil(r *rig) {
 		sameMoment(r, "until when it is closed", res.Queue.Notes.ClosedUntil, until)
 	}
 	expect(r, "queue of a store that only closed", r.mustRow("a").Queue, nil)
-	expect(r, "status of a store that is not there", r.item(closeUntil("nowhere", until)).Status, replication.StatusNotFound)
+	expect(r, "status of a store that is not there", r.item(closeUntil("nowhere", until)).Status,
+		replication.StatusNotFound)
 	closed := func(what string, want time.Time) {
 		r.Helper()
 		row := r.mustRow("b")
@@ -215,17 +222,20 @@ func checkClosedUntil(r *rig) {
 	}
 	r.item(closeUntil("b", until.Add(time.Hour)))
 	closed("another note within a millisecond", until.Add(time.Hour))
-	r.commit(write(closeUntil("b", until)), write(closeUntil("b", until.Add(3*time.Hour))), write(closeUntil("b", until.Add(2*time.Hour))))
+	r.commit(write(closeUntil("b", until)), write(closeUntil("b", until.Add(3*time.Hour))),
+		write(closeUntil("b", until.Add(2*time.Hour))))
 	closed("the last of a transaction", until.Add(2*time.Hour))
 	r.clock.advance(-time.Hour)
 	r.item(closeUntil("b", until))
 	closed("a note by a node whose clock is behind", until)
-	w := replication.Write{Items: []replication.Item{closeUntil("b", r.clock.now()), wait("b", 90)}, Idempotency: keyed("s", "k", 1, 24*time.Hour)}
+	w := replication.Write{Items: []replication.Item{closeUntil("b", r.clock.now()), wait("b", 90)},
+		Idempotency: keyed("s", "k", 1, 24*time.Hour)}
 	first, _ := r.commit(w)
 	r.reopen()
 	again, token := r.commit(w)
 	sameAnswer(r, "the request again", again[0], first[0])
-	if n := r.replayed(start, token).notes["b"]; n.ClosedUntil.IsZero() || n.ClosedUntil.After(r.clock.now()) || n.WaitS != 90 {
+	if n := r.replayed(start, token).notes["b"]; n.ClosedUntil.IsZero() || n.ClosedUntil.After(r.clock.now()) ||
+		n.WaitS != 90 {
 		r.Errorf("a node has the notes %+v, want that the store takes people again, and the wait", n)
 	}
 }
@@ -235,7 +245,8 @@ func checkClosedStoreReturns(r *rig) {
 	start := r.here()
 	until := r.clock.now().Add(5 * time.Hour)
 	for _, steps := range [][]replication.Write{
-		{write(put(place("a", "A")), length("a", 2)), write(closeUntil("a", until)), write(del("a")), write(put(place("a", "A")))},
+		{write(put(place("a", "A")), length("a", 2)), write(closeUntil("a", until)), write(del("a")),
+			write(put(place("a", "A")))},
 		{write(wait("a", 60), closeUntil("a", until), del("a"), put(place("a", "Again")))},
 		{write(closeUntil("a", until)), write(del("a"), put(place("a", "A"))), write(length("a", 1))},
 	} {

@@ -32,12 +32,14 @@ func checkSnapshot(r *rig) {
 		for _, row := range r.all(limit) {
 			got = append(got, row.Store.ID)
 			if id := row.Store.ID; id == "a-deleted" || id == "9" {
-				if want := (replication.Row{Store: shortline.Store{ID: id}, Rev: 2, Deleted: true}); !row.Store.Equal(&want.Store) || row.Rev != 2 || !row.Deleted || row.Queue != nil {
+				if want := (replication.Row{Store: shortline.Store{ID: id}, Rev: 2, Deleted: true}); !row.Store.Equal(
+					&want.Store) || row.Rev != 2 || !row.Deleted || row.Queue != nil {
 					r.Errorf("row %+v, want the tombstone %+v", row, want)
 				}
 				continue
 			}
-			if q := row.Queue; (q != nil) != (row.Store.ID == "aa") || row.Store.Name != "Name of "+string(row.Store.ID) || row.Rev != 1 {
+			if q := row.Queue; (q != nil) != (row.Store.ID == "aa") ||
+				row.Store.Name != "Name of "+string(row.Store.ID) || row.Rev != 1 {
 				r.Errorf("row %+v", row)
 			}
 		}
@@ -50,7 +52,8 @@ func checkSnapshot(r *rig) {
 		r.Errorf("the row after one that does not exist is %+v", rows)
 	}
 	r.items(del("aa"))
-	if rows := r.chunk("aA", 2); len(rows) != 2 || rows[0].Store.ID != "a_" || !rows[1].Deleted || rows[1].Queue != nil || rows[1].QueueRev != 2 {
+	if rows := r.chunk("aA", 2); len(rows) != 2 || rows[0].Store.ID != "a_" || !rows[1].Deleted ||
+		rows[1].Queue != nil || rows[1].QueueRev != 2 {
 		r.Errorf("the tombstone of a store with a queue is %+v, want that of the queue with it", rows)
 	}
 	r.items(put(place("aa", "Again")))
@@ -70,7 +73,8 @@ func checkRows(r *rig) {
 		return len(a.Store.ID) - len(b.Store.ID) + int(a.Store.ID[0]) - int(b.Store.ID[0])
 	})
 	rows = slices.CompactFunc(rows, func(a, b replication.Row) bool { return a.Store.ID == b.Store.ID })
-	if len(rows) != 2 || rows[0].Store.Name != "A" || rows[0].Queue != nil || rows[1].Store.Name != "B" || rows[1].Queue == nil || rows[1].Queue.Length != 3 {
+	if len(rows) != 2 || rows[0].Store.Name != "A" || rows[0].Queue != nil || rows[1].Store.Name != "B" ||
+		rows[1].Queue == nil || rows[1].Queue.Length != 3 {
 		r.Errorf("Rows are %+v", rows)
 	}
 	if rows, err := r.Rows(r.ctx, nil); err != nil || len(rows) != 0 {
@@ -105,7 +109,8 @@ func checkChanges(r *rig) {
 	for i, c := range changes {
 		of := commits[i/2]
 		if c.XID != of.token.XID || c.Epoch != of.token.Epoch {
-			r.Errorf("change %d is of transaction %d in epoch %d, want those of its token %+v", i, c.XID, c.Epoch, of.token)
+			r.Errorf("change %d is of transaction %d in epoch %d, want those of its token %+v",
+				i, c.XID, c.Epoch, of.token)
 		}
 		sameMoment(r, "the time of a change", c.At, of.at)
 	}
@@ -134,7 +139,8 @@ func checkChangesPaged(r *rig) {
 	for limit := 1; limit <= len(whole)+1; limit++ {
 		paged := r.feed(start, token, limit)
 		if !slices.EqualFunc(paged, whole, samePlace) {
-			r.Fatalf("in pages of %d the feed is not what it is in one: %d changes and %d", limit, len(paged), len(whole))
+			r.Fatalf("in pages of %d the feed is not what it is in one: %d changes and %d",
+				limit, len(paged), len(whole))
 		}
 	}
 	exact := r.page(start, len(whole))
@@ -218,7 +224,8 @@ func checkConcurrentCommits(r *rig) {
 	live = append(live, r.feed(cursor, token, 7)...)
 	whole := r.feed(start, token, 100_000)
 	if !slices.EqualFunc(live, whole, samePlace) {
-		r.Fatalf("what was read while it was written has %d changes, and what was read afterwards %d", len(live), len(whole))
+		r.Fatalf("what was read while it was written has %d changes, and what was read afterwards %d",
+			len(live), len(whole))
 	}
 	r.checkRevs(whole)
 	replayed := newReplica()

@@ -89,7 +89,8 @@ func (m *replica) rows() []replication.Row {
 	var rows []replication.Row
 	for _, id := range slices.Sorted(maps.Keys(m.stores)) {
 		s, q := m.stores[id], m.queues[id]
-		row := replication.Row{Store: shortline.Store{ID: id}, Rev: s.rev, Queue: q.queue, Deleted: s.store == nil, QueueRev: q.rev}
+		row := replication.Row{Store: shortline.Store{ID: id}, Rev: s.rev, Queue: q.queue, Deleted: s.store == nil,
+			QueueRev: q.rev}
 		if n, ok := m.notes[id]; ok {
 			row.Notes = &n
 		}
@@ -133,7 +134,8 @@ func notesOf(row *replication.Row) shortline.LineNotes {
 
 func expectNotes(r *rig, what string, got, want shortline.LineNotes) {
 	r.Helper()
-	same := bytes.Equal(got.Usual, want.Usual) && got.UsualAt.Equal(want.UsualAt) && got.ClosedUntil.Equal(want.ClosedUntil) &&
+	same := bytes.Equal(got.Usual, want.Usual) && got.UsualAt.Equal(want.UsualAt) &&
+		got.ClosedUntil.Equal(want.ClosedUntil) &&
 		got.ClosedAt.Equal(want.ClosedAt) && got.WaitS == want.WaitS && got.WaitRev == want.WaitRev
 	if !same {
 		r.Errorf("%s are %+v, want %+v", what, got, want)

@@ -272,7 +272,8 @@ func (r *rig) checkShape(c shortline.Change) {
 			ok = ok && c.Notes != nil && *c.Queue == shortline.Queue{}
 		}
 	case shortline.KeyPut:
-		ok = ok && c.Rev > 0 && c.Store == nil && c.Queue == nil && c.Key != nil && string(c.Key.ID) == c.Subject && c.Key.Rev == c.Rev
+		ok = ok && c.Rev > 0 && c.Store == nil && c.Queue == nil && c.Key != nil && string(c.Key.ID) == c.Subject &&
+			c.Key.Rev == c.Rev
 	case shortline.EpochBegun:
 		ok = ok && c.Store == nil && c.Queue == nil && c.Key == nil
 	default:
@@ -371,7 +372,8 @@ func expectQueue(r *rig, what string, got, want *shortline.Queue) {
 		}
 		return
 	}
-	if got.Length != want.Length || got.Rev != want.Rev || !got.UpdatedAt.Equal(want.UpdatedAt) || got.LearnedS != want.LearnedS {
+	if got.Length != want.Length || got.Rev != want.Rev || !got.UpdatedAt.Equal(want.UpdatedAt) ||
+		got.LearnedS != want.LearnedS {
 		r.Errorf("%s is %+v, want %+v", what, *got, *want)
 	}
 }

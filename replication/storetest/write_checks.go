@@ -64,7 +64,8 @@ func checkStores(r *rig) {
 		rev   uint64
 		store *shortline.Store
 	}{
-		{shortline.StorePut, 1, a}, {shortline.StorePut, 2, b}, {shortline.StoreDeleted, 3, nil}, {shortline.StorePut, 4, b},
+		{shortline.StorePut, 1, a}, {shortline.StorePut, 2, b}, {shortline.StoreDeleted, 3, nil},
+		{shortline.StorePut, 4, b},
 		{shortline.StorePut, 5, a}, {shortline.StorePut, 1, place("b", "Last")},
 	}
 	if len(changes) != len(want) {
@@ -81,10 +82,15 @@ func checkStores(r *rig) {
 func checkStoreText(r *rig) {
 	stores := []*shortline.Store{
 		{ID: "-", Name: "x"},
-		{ID: "A.b_C-9", Name: `Ünï "quoted" 'single' <b>&amp; \ %s ; --`, Brand: "日本語のお店", Lat: 0.1 + 0.2, Lng: -179.99999999999997},
-		{ID: shortline.StoreID(strings.Repeat("z", 64)), Name: strings.Repeat("é", shortline.MaxNameBytes/2), Lat: math.SmallestNonzeroFloat64, Lng: 180},
-		{ID: "emoji", Name: "☕️👩‍🍳\u2028\ufeff", Tags: []string{"ä", "🍕", "a,b", "[]"}, Phone: "+1 (555) 0100", Hours: "Mo-Su 00:00-24:00", Timezone: "UTC"},
-		{ID: "address", Name: "Address", Address: &shortline.Address{Street: "1 O'Hara St \"B\"", City: "Zürich", Country: "CH"}, ServiceS: 1e-9, Lat: -90, Lng: -180},
+		{ID: "A.b_C-9", Name: `Ünï "quoted" 'single' <b>&amp; \ %s ; --`, Brand: "日本語のお店", Lat: 0.1 + 0.2,
+			Lng: -179.99999999999997},
+		{ID: shortline.StoreID(strings.Repeat("z", 64)), Name: strings.Repeat("é", shortline.MaxNameBytes/2),
+			Lat: math.SmallestNonzeroFloat64, Lng: 180},
+		{ID: "emoji", Name: "☕️👩‍🍳\u2028\ufeff", Tags: []string{"ä", "🍕", "a,b", "[]"}, Phone: "+1 (555) 0100",
+			Hours: "Mo-Su 00:00-24:00", Timezone: "UTC"},
+		{ID: "address", Name: "Address", Address: &shortline.Address{
+			Street: "1 O'Hara St \"B\"", City: "Zürich", Country: "CH",
+		}, ServiceS: 1e-9, Lat: -90, Lng: -180},
 		{ID: "null", Name: "null"}, {ID: "0", Name: "0"}, {ID: "1e5", Name: "true"},
 	}
 	var items []replication.Item
@@ -167,7 +173,8 @@ func checkOneBatch(r *rig) {
 		sameMoment(r, "the time of the result", res.At, r.clock.now())
 	}
 	want := []replication.Status{
-		replication.StatusNotFound, replication.StatusCreated, replication.StatusQueue, replication.StatusQueue, replication.StatusUnchanged,
+		replication.StatusNotFound, replication.StatusCreated, replication.StatusQueue, replication.StatusQueue,
+		replication.StatusUnchanged,
 		replication.StatusQueue, replication.StatusNotFound, replication.StatusUpdated, replication.StatusNotFound,
 		replication.StatusDeleted, replication.StatusNotFound, replication.StatusCreated, replication.StatusQueue,
 	}
@@ -183,10 +190,12 @@ func checkOneBatch(r *rig) {
 		kinds = append(kinds, c.Kind)
 	}
 	wantKinds := []shortline.ChangeKind{
-		shortline.StorePut, shortline.QueueSet, shortline.StorePut, shortline.StoreDeleted, shortline.StorePut, shortline.QueueSet,
+		shortline.StorePut, shortline.QueueSet, shortline.StorePut, shortline.StoreDeleted, shortline.StorePut,
+		shortline.QueueSet,
 	}
 	if !slices.Equal(kinds, wantKinds) {
-		r.Errorf("the kinds of changes are %v, want one for each applied item, and for the updates of a queue up to a delete: %v", kinds, wantKinds)
+		r.Errorf("the kinds of changes are %v, want one for each applied item, and for the updates of a queue up to "+
+			"a delete: %v", kinds, wantKinds)
 	}
 }
 
@@ -249,7 +258,8 @@ func checkQueues(r *rig) {
 	_, token := r.commit(write(put(place("z", "Z"))))
 	changes := r.feed(start, token, 100)
 	if len(changes) != len(want)+1 {
-		r.Fatalf("the feed has %d changes, want one for each of %d applied updates and one more", len(changes), len(want))
+		r.Fatalf("the feed has %d changes, want one for each of %d applied updates and one more",
+			len(changes), len(want))
 	}
 	for i := range want {
 		expectQueue(r, "the queue of a change", changes[i].Queue, &want[i])
@@ -269,7 +279,8 @@ func checkFolding(r *rig) {
 		}
 	}
 	changes := r.feed(start, token, 100)
-	if len(changes) != 2 || changes[0].Subject != "a" || changes[0].Queue.Length != 4 || changes[0].Rev != 2 || changes[1].Subject != "b" || changes[1].Rev != 1 {
+	if len(changes) != 2 || changes[0].Subject != "a" || changes[0].Queue.Length != 4 || changes[0].Rev != 2 ||
+		changes[1].Subject != "b" || changes[1].Rev != 1 {
 		r.Errorf("the changes are %+v, want one of each queue, with the state in the end", changes)
 	}
 	expect(r, "length in the end", r.mustRow("a").Queue.Length, 4)
@@ -297,7 +308,8 @@ func checkQueueTombstones(r *rig) {
 	if res.Queue == nil || !res.Queue.Applied {
 		r.Fatalf("an update after the store came back: %+v", res)
 	}
-	expectQueue(r, "queue that starts anew", &res.Queue.Queue, &shortline.Queue{Length: 3, UpdatedAt: older.Truncate(time.Millisecond), Rev: 3})
+	expectQueue(r, "queue that starts anew", &res.Queue.Queue,
+		&shortline.Queue{Length: 3, UpdatedAt: older.Truncate(time.Millisecond), Rev: 3})
 	_, token := r.commit(write(delta("a", 1)))
 	var deletes []shortline.Change
 	replayed := newReplica()
@@ -328,7 +340,8 @@ func checkRollups(r *rig) {
 		return queue(shortline.QueueUpdate{ID: "a", Length: &n, ObservedAt: t})
 	}
 	r.items(at(4, hour.Add(-3*time.Hour)), at(2, hour.Add(-time.Hour)), at(8, hour.Add(-time.Millisecond)))
-	r.items(at(5, hour), at(99, hour.Add(-2*time.Hour)) /* older: not applied */, length("b", 1), at(1, now.Add(time.Minute)) /* future */)
+	r.items(at(5, hour), at(99, hour.Add(-2*time.Hour)) /* older: not applied */, length("b", 1),
+		at(1, now.Add(time.Minute)) /* future */)
 	r.items(delta("a", 2), length("nowhere", 50))
 	r.reopen()
 	r.items(length("a", shortline.MaxQueueLength))
@@ -372,10 +385,12 @@ func sameRollup(a, b replication.Rollup) bool {
 func checkKeys(r *rig) {
 	start := r.here()
 	k := shortline.Key{
-		ID: "k1", Name: "Ünïcode 'till", Scopes: []shortline.Scope{shortline.ScopeQueueWrite}, Stores: []shortline.StoreID{"a", "b"},
-		Hash: [32]byte{1, 2, 3, 31: 255}, CreatedAt: r.clock.now().Truncate(time.Second), Rev: 77,
+		ID: "k1", Name: "Ünïcode 'till", Scopes: []shortline.Scope{shortline.ScopeQueueWrite},
+		Stores: []shortline.StoreID{"a", "b"},
+		Hash:   [32]byte{1, 2, 3, 31: 255}, CreatedAt: r.clock.now().Truncate(time.Second), Rev: 77,
 	}
-	admin := shortline.Key{ID: "k0", Name: "admin", Scopes: []shortline.Scope{shortline.ScopeAdmin}, Hash: [32]byte{9}, CreatedAt: k.CreatedAt}
+	admin := shortline.Key{ID: "k0", Name: "admin", Scopes: []shortline.Scope{shortline.ScopeAdmin}, Hash: [32]byte{9},
+		CreatedAt: k.CreatedAt}
 	expectItem := func(what string, key shortline.Key, status replication.Status, rev uint64) {
 		r.Helper()
 		res := r.item(replication.Item{Key: &key})
@@ -432,8 +447,10 @@ func checkKeys(r *rig) {
 
 func expectKey(r *rig, what string, got, want shortline.Key) {
 	r.Helper()
-	same := got.ID == want.ID && got.Name == want.Name && got.Hash == want.Hash && got.Rev == want.Rev && got.CreatedAt.Equal(want.CreatedAt) &&
-		slices.Equal(got.Scopes, want.Scopes) && slices.Equal(got.Stores, want.Stores) && sameTime(got.RevokedAt, want.RevokedAt) && sameTime(got.LastUsedAt, want.LastUsedAt)
+	same := got.ID == want.ID && got.Name == want.Name && got.Hash == want.Hash && got.Rev == want.Rev &&
+		got.CreatedAt.Equal(want.CreatedAt) &&
+		slices.Equal(got.Scopes, want.Scopes) && slices.Equal(got.Stores, want.Stores) &&
+		sameTime(got.RevokedAt, want.RevokedAt) && sameTime(got.LastUsedAt, want.LastUsedAt)
 	if !same {
 		r.Errorf("%s: the key is %+v, want %+v", what, got, want)
 	}
@@ -442,7 +459,8 @@ func expectKey(r *rig, what string, got, want shortline.Key) {
 func checkTokens(r *rig) {
 	last := replication.Token{}
 	for i, w := range []replication.Write{
-		write(put(place("a", "A"))), write(length("a", 1)), write(put(place("a", "A"))), write(length("b", 1)), write(), write(length("a", 1)), write(del("a")),
+		write(put(place("a", "A"))), write(length("a", 1)), write(put(place("a", "A"))), write(length("b", 1)), write(),
+		write(length("a", 1)), write(del("a")),
 	} {
 		xmax := r.head().XMax
 		_, token := r.commit(w)

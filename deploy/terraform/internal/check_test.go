@@ -34,7 +34,8 @@ func start(t *testing.T) *terraform {
 		if os.Getenv("CI") != "" {
 			t.Fatal("terraform is missing in CI")
 		}
-		t.Skip("SKIPPED: terraform is not installed, so the modules in deploy/terraform are not checked: https://developer.hashicorp.com/terraform/install")
+		t.Skip("SKIPPED: terraform is not installed, so the modules in deploy/terraform are not checked: " +
+			"https://developer.hashicorp.com/terraform/install")
 	}
 	f, err := schema.Read()
 	if err != nil {
@@ -42,13 +43,16 @@ func start(t *testing.T) *terraform {
 	}
 	dir := t.TempDir()
 	platform := runtime.GOOS + "_" + runtime.GOARCH
-	plugin := filepath.Join(dir, "mirror", "registry.terraform.io", "hashicorp", "aws", f.Provider, platform, "terraform-provider-aws_v"+f.Provider+"_x5")
+	plugin := filepath.Join(dir, "mirror", "registry.terraform.io", "hashicorp", "aws", f.Provider, platform,
+		"terraform-provider-aws_v"+f.Provider+"_x5")
 	build := exec.CommandContext(t.Context(), "go", "build", "-o", plugin, "./provider")
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("build the provider: %v\n%s", err, out)
 	}
 	tf := &terraform{config: filepath.Join(dir, "terraformrc"), home: filepath.Join(dir, "terraform")}
-	write(t, tf.config, fmt.Sprintf("disable_checkpoint = true\nprovider_installation {\n  filesystem_mirror {\n    path = %q\n  }\n}\n", filepath.Join(dir, "mirror")))
+	write(t, tf.config,
+		fmt.Sprintf("disable_checkpoint = true\nprovider_installation {\n  filesystem_mirror {\n"+
+			"    path = %q\n  }\n}\n", filepath.Join(dir, "mirror")))
 	for _, folder := range []string{"modules", "examples"} {
 		if err := os.CopyFS(filepath.Join(tf.home, folder), os.DirFS(filepath.Join(root, folder))); err != nil {
 			t.Fatal(err)
@@ -76,7 +80,8 @@ func (tf *terraform) run(t *testing.T, dir string, args ...string) (string, erro
 			cmd.Env = append(cmd.Env, v)
 		}
 	}
-	cmd.Env = append(cmd.Env, "TF_CLI_CONFIG_FILE="+tf.config, "TF_IN_AUTOMATION=1", "CHECKPOINT_DISABLE=1", "AWS_EC2_METADATA_DISABLED=true")
+	cmd.Env = append(cmd.Env, "TF_CLI_CONFIG_FILE="+tf.config, "TF_IN_AUTOMATION=1", "CHECKPOINT_DISABLE=1",
+		"AWS_EC2_METADATA_DISABLED=true")
 	out, err := cmd.CombinedOutput()
 	return string(out), err
 }
@@ -142,11 +147,14 @@ func TestFaultsAreFound(t *testing.T) {
 		t.Fatal(err)
 	}
 	for want, change := range map[string][2]string{
-		`argument named "auto_acept" is not expected`: {"auto_accept               = true", "auto_acept                = true"},
-		`"peer_vpc_id" is required`:                   {"  peer_vpc_id = var.to.vpc_id\n", ""},
-		"a bool is required":                          {"auto_accept               = true", `auto_accept               = "perhaps"`},
-		`does not support resource type`:              {`resource "aws_route" "from"`, `resource "aws_rout" "from"`},
-		`This object has no argument, nested block`:   {"aws_vpc_peering_connection.this.id\n", "aws_vpc_peering_connection.this.ids\n"},
+		`argument named "auto_acept" is not expected`: {"auto_accept               = true",
+			"auto_acept                = true"},
+		`"peer_vpc_id" is required`: {"  peer_vpc_id = var.to.vpc_id\n", ""},
+		"a bool is required": {"auto_accept               = true",
+			`auto_accept               = "perhaps"`},
+		`does not support resource type`: {`resource "aws_route" "from"`, `resource "aws_rout" "from"`},
+		`This object has no argument, nested block`: {"aws_vpc_peering_connection.this.id\n",
+			"aws_vpc_peering_connection.this.ids\n"},
 	} {
 		bad := bytes.Replace(good, []byte(change[0]), []byte(change[1]), 1)
 		if bytes.Equal(bad, good) {
@@ -167,8 +175,10 @@ func TestProviderDoesNotPlan(t *testing.T) {
 	tf := start(t)
 	const dir = "examples/single"
 	tf.mustRun(t, dir, "init", "-backend=false", "-no-color", "-input=false")
-	out, err := tf.run(t, dir, "plan", "-no-color", "-input=false", "-var=account_id=123456789012", "-var=zone_id=Z1", "-var=domain=stores.example.org",
-		"-var=certificate_arns={us-east=\"arn\"}", "-var=package_url=https://example.org/shortline.deb", "-var=package_sha256="+strings.Repeat("0", 64))
+	out, err := tf.run(t, dir, "plan", "-no-color", "-input=false", "-var=account_id=123456789012", "-var=zone_id=Z1",
+		"-var=domain=stores.example.org",
+		"-var=certificate_arns={us-east=\"arn\"}", "-var=package_url=https://example.org/shortline.deb",
+		"-var=package_sha256="+strings.Repeat("0", 64))
 	if err == nil || !strings.Contains(out, "this provider has schemas and nothing else") {
 		t.Errorf("%v\n%s", err, out)
 	}

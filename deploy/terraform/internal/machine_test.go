@@ -39,7 +39,8 @@ func (tf *terraform) render(t *testing.T, template string, values map[string]any
 	write(t, filepath.Join(dir, "values.json"), string(text))
 	cmd := exec.CommandContext(t.Context(), "terraform", "console")
 	cmd.Dir, cmd.Env = dir, append(os.Environ(), "TF_CLI_CONFIG_FILE="+tf.config)
-	cmd.Stdin = strings.NewReader(fmt.Sprintf("base64encode(templatefile(%q, jsondecode(file(\"values.json\"))))\n", path))
+	cmd.Stdin = strings.NewReader(fmt.Sprintf("base64encode(templatefile(%q, jsondecode(file(\"values.json\"))))\n",
+		path))
 	out, err := cmd.Output()
 	if err != nil {
 		t.Fatalf("terraform console: %v\n%s", err, out)
@@ -54,18 +55,22 @@ func (tf *terraform) render(t *testing.T, template string, values map[string]any
 // What cloud-init gets can be read, its scripts are well-formed, and it installs and starts just what the units in deploy/systemd need.
 func TestMachines(t *testing.T) {
 	tf := start(t)
-	install := tf.render(t, "install.sh.tftpl", map[string]any{"aws_region": "us-east-1", "package_url": "https://example.org/shortline.deb",
-		"package_sha256": strings.Repeat("0", 64), "secret_arn": "arn:aws:secretsmanager:us-east-1:1:secret:x"})
-	env := map[string]string{"SHORTLINE_REGION": "us-east", "SHORTLINE_DB_SETTING": "archive_command=pgbackrest --stanza=shortline archive-push %p,ssl=on"}
+	install := tf.render(t, "install.sh.tftpl",
+		map[string]any{"aws_region": "us-east-1", "package_url": "https://example.org/shortline.deb",
+			"package_sha256": strings.Repeat("0", 64), "secret_arn": "arn:aws:secretsmanager:us-east-1:1:secret:x"})
+	env := map[string]string{"SHORTLINE_REGION": "us-east",
+		"SHORTLINE_DB_SETTING": "archive_command=pgbackrest --stanza=shortline archive-push %p,ssl=on"}
 	for _, m := range []struct {
 		template, unit, envFile, secrets string
 		values                           map[string]any
 		packages, wants                  string
 		certificates                     string // their names and group
 	}{
-		{"node.yaml.tftpl", "shortline", "/etc/shortline/shortline.env", "/etc/shortline/secrets.env", map[string]any{"database": "10.1.16.10:5432"},
+		{"node.yaml.tftpl", "shortline", "/etc/shortline/shortline.env", "/etc/shortline/secrets.env",
+			map[string]any{"database": "10.1.16.10:5432"},
 			"awscli chrony curl jq", "SHORTLINE_POSTGRES=postgres://shortline_writer:", "node shortline"},
-		{"node.yaml.tftpl", "shortline", "/etc/shortline/shortline.env", "/etc/shortline/secrets.env", map[string]any{"database": nil},
+		{"node.yaml.tftpl", "shortline", "/etc/shortline/shortline.env", "/etc/shortline/secrets.env",
+			map[string]any{"database": nil},
 			"awscli chrony curl jq", "SHORTLINE_CLUSTER_KEY", "node shortline"},
 		{"db.yaml.tftpl", "shortline-db", "/etc/shortline/db.env", "/etc/shortline/db-secrets.env",
 			map[string]any{"aws_region": "us-east-1", "volume": "vol0abc", "bucket": "log", "backup_days": 14},
@@ -89,7 +94,8 @@ func TestMachines(t *testing.T) {
 		for _, f := range c.WriteFiles {
 			files[f.Path] = f.Content
 		}
-		if want := "SHORTLINE_DB_SETTING=\"archive_command=pgbackrest --stanza=shortline archive-push %p,ssl=on\"\nSHORTLINE_REGION=\"us-east\"\n"; files[m.envFile] != want {
+		if want := "SHORTLINE_DB_SETTING=\"archive_command=pgbackrest --stanza=shortline archive-push %p,ssl=on\"\n" +
+			"SHORTLINE_REGION=\"us-east\"\n"; files[m.envFile] != want {
 			t.Errorf("%s is %q", m.envFile, files[m.envFile])
 		}
 		script := files["/usr/local/sbin/shortline-install"]
@@ -99,7 +105,10 @@ func TestMachines(t *testing.T) {
 			t.Errorf("%s: %v: %s\n%s", m.template, err, out, script)
 		}
 		renewCertificates(t, script, m.certificates)
-		for _, want := range []string{"latest/debian_amd64/amazon-ssm-agent.deb", "systemctl enable --now amazon-ssm-agent", "sha256sum -c -", "systemctl enable --now " + m.unit + ".service", m.secrets, m.wants} {
+		for _, want := range []string{
+			"latest/debian_amd64/amazon-ssm-agent.deb", "systemctl enable --now amazon-ssm-agent", "sha256sum -c -",
+			"systemctl enable --now " + m.unit + ".service", m.secrets, m.wants,
+		} {
 			if !strings.Contains(script, want) {
 				t.Errorf("%s: no %q in\n%s", m.template, want, script)
 			}
@@ -141,14 +150,16 @@ func renewCertificates(t *testing.T, script, names string) {
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("shortline-install certificates: %v\n%s", err, out)
 	}
-	for file, want := range map[string]string{"tls/ca.pem": "the authority -rw-r--r--", "tls/" + name + ".pem": "the certificate -rw-r--r--", "tls/" + name + ".key": "the key -rw-r-----",
+	for file, want := range map[string]string{"tls/ca.pem": "the authority -rw-r--r--",
+		"tls/" + name + ".pem": "the certificate -rw-r--r--", "tls/" + name + ".key": "the key -rw-r-----",
 		"log": "root:" + group + " " + name + ".key -rw-------"} {
 		text, err := os.ReadFile(filepath.Join(etc, file))
 		if err != nil {
 			t.Error(err)
 			continue
 		}
-		if info, err := os.Stat(filepath.Join(etc, file)); err != nil || strings.TrimSpace(string(text))+" "+info.Mode().String() != want {
+		if info, err := os.Stat(filepath.Join(etc, file)); err != nil ||
+			strings.TrimSpace(string(text))+" "+info.Mode().String() != want {
 			t.Errorf("%s is %q with %v, want %q", file, text, info.Mode(), want)
 		}
 	}

@@ -13,8 +13,10 @@ import (
 
 // rendered are the settings of machines, by module: which command has them, and what the machine adds from the secret.
 var rendered = map[string]struct{ output, secrets string }{
-	"modules/region": {`{ "serve, a node" = local.node_env, "serve, the voter" = local.voter_env, "db" = local.db_env }`,
-		"SHORTLINE_POSTGRES=postgres://shortline_writer:x@127.0.0.1:1/shortline SHORTLINE_DB_PASSWORD=0123456789abcdef"},
+	"modules/region": {`{ "serve, a node" = local.node_env, "serve, the voter" = local.voter_env, ` +
+		`"db" = local.db_env }`,
+		"SHORTLINE_POSTGRES=postgres://shortline_writer:x@127.0.0.1:1/shortline " +
+			"SHORTLINE_DB_PASSWORD=0123456789abcdef"},
 	"modules/witness": {`{ "serve, the witness" = local.env }`, ""},
 }
 
@@ -39,13 +41,15 @@ func TestSettingsAreTaken(t *testing.T) {
 			if !strings.HasSuffix(name, "_LISTEN") { // the check tries these: let it find nobody, on this machine
 				value = elsewhere.ReplaceAllString(value, "127$1:1")
 			}
-			cmd.Env = append(cmd.Env, name+"="+strings.NewReplacer("@ADDRESS@", "10.1.0.10", "/etc/shortline", etc).Replace(value))
+			cmd.Env = append(cmd.Env,
+				name+"="+strings.NewReplacer("@ADDRESS@", "10.1.0.10", "/etc/shortline", etc).Replace(value))
 		}
 		out, err := cmd.CombinedOutput()
 		return string(out), err
 	}
 	for dir, r := range rendered {
-		write(t, filepath.Join(tf.home, dir, "settings.tf"), fmt.Sprintf("output \"settings\" {\n  value = %s\n}\n", r.output))
+		write(t, filepath.Join(tf.home, dir, "settings.tf"),
+			fmt.Sprintf("output \"settings\" {\n  value = %s\n}\n", r.output))
 		tf.mustRun(t, dir, "init", "-backend=false", "-no-color", "-input=false")
 		runs := 0
 		for line := range strings.Lines(tf.mustRun(t, dir, "test", "-json", "-verbose")) {
@@ -75,7 +79,9 @@ func TestSettingsAreTaken(t *testing.T) {
 			t.Errorf("%s: no run rendered settings", dir)
 		}
 	}
-	if out, err := check("serve", map[string]string{"SHORTLINE_REGION": "lab", "SHORTLINE_GOSSIP_LISTEN": "@ADDRESS@:7946"}, ""); err == nil || !strings.Contains(out, "--region-point is missing") {
+	if out, err := check("serve",
+		map[string]string{"SHORTLINE_REGION": "lab", "SHORTLINE_GOSSIP_LISTEN": "@ADDRESS@:7946"}, ""); err == nil ||
+		!strings.Contains(out, "--region-point is missing") {
 		t.Errorf("settings that are wrong are taken: %v\n%s", err, out)
 	}
 }

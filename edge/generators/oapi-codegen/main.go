@@ -22,7 +22,8 @@ func main() {
 	reported := must(c.PostQueueWithResponse(ctx, "cafe", nil, api.PostQueueJSONRequestBody{Length: new(7)}))
 	fmt.Println("reported", *reported.JSON200.Length)
 
-	for _, store := range must(c.NearbyWithResponse(ctx, &api.NearbyParams{Lat: 40.758, Lng: -73.9855})).JSON200.Stores {
+	for _, store := range must(c.NearbyWithResponse(ctx, &api.NearbyParams{Lat: 40.758, Lng: -73.9855})).
+		JSON200.Stores {
 		fmt.Printf("%s: %d waiting\n", *store.Name, store.Queue.Length)
 	}
 

@@ -55,7 +55,8 @@ func run(args []string, stderr io.Writer) error {
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(stderr, "%d places, %d stores, %d of them off the mapped land, %d bytes\n", len(places), len(stores), wet, len(data))
+	fmt.Fprintf(stderr, "%d places, %d stores, %d of them off the mapped land, %d bytes\n",
+		len(places), len(stores), wet, len(data))
 	return os.WriteFile(*out, data, 0o644)
 }
 
@@ -68,7 +69,9 @@ func encode(stores []shortline.Store) ([]byte, error) {
 	}
 	w := csv.NewWriter(zw)
 	// csv.Writer keeps its first error for Error.
-	_ = w.Write([]string{"id", "name", "lat", "lng", "city", "state", "country", "timezone", "hours", "tags", "service_s"})
+	_ = w.Write([]string{
+		"id", "name", "lat", "lng", "city", "state", "country", "timezone", "hours", "tags", "service_s",
+	})
 	for i := range stores {
 		s := &stores[i]
 		_ = w.Write([]string{

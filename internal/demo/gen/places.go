@@ -54,7 +54,8 @@ func readPlaces(path string) ([]place, error) {
 		if p.country == "US" {
 			p.state = col[10]
 		}
-		if p.code == "PPLH" || p.code == "PPLQ" || p.code == "PPLW" || p.code == "" || p.zone == "" || !signable(p.name) {
+		if p.code == "PPLH" || p.code == "PPLQ" || p.code == "PPLW" || p.code == "" || p.zone == "" ||
+			!signable(p.name) {
 			continue
 		}
 		out = append(out, p)

@@ -14,7 +14,8 @@ type signs map[[3]string][]string
 
 var corners = []string{
 	"Station", "Market", "Square", "Old Town", "Park", "Arcade", "Row", "Gallery", "Gardens", "Corner", "Plaza",
-	"Terrace", "Mill", "Exchange", "Library", "Court", "Foundry", "Observatory", "Theatre", "Junction", "Museum", "Hall",
+	"Terrace", "Mill", "Exchange", "Library", "Court", "Foundry", "Observatory", "Theatre", "Junction",
+	"Museum", "Hall",
 }
 
 // next returns the next unused name at the place; after all corners have had one, they are numbered.

@@ -45,7 +45,9 @@ func newProvider() (*provider, error) {
 	if p.schemas.Provider, err = convert(f.Config); err != nil {
 		return nil, err
 	}
-	for from, to := range map[*map[string]*schema.Block]map[string]*tfprotov5.Schema{&f.Resource: p.schemas.ResourceSchemas, &f.Data: p.schemas.DataSourceSchemas} {
+	for from, to := range map[*map[string]*schema.Block]map[string]*tfprotov5.Schema{
+		&f.Resource: p.schemas.ResourceSchemas, &f.Data: p.schemas.DataSourceSchemas,
+	} {
 		for name, b := range *from {
 			if to[name], err = convert(b); err != nil {
 				return nil, fmt.Errorf("%s: %w", name, err)
@@ -70,7 +72,9 @@ func convertBlock(b *schema.Block) (*tfprotov5.SchemaBlock, error) {
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", name, err)
 		}
-		out.Attributes = append(out.Attributes, &tfprotov5.SchemaAttribute{Name: name, Type: kind, Required: a.Required, Optional: a.Optional, Computed: !a.Required})
+		out.Attributes = append(out.Attributes, &tfprotov5.SchemaAttribute{
+			Name: name, Type: kind, Required: a.Required, Optional: a.Optional, Computed: !a.Required,
+		})
 	}
 	for name, n := range b.Blocks {
 		inner, err := convertBlock(n.Block)
@@ -82,12 +86,15 @@ func convertBlock(b *schema.Block) (*tfprotov5.SchemaBlock, error) {
 				a.Computed = false
 			}
 		}
-		nesting := map[string]tfprotov5.SchemaNestedBlockNestingMode{"list": tfprotov5.SchemaNestedBlockNestingModeList, "set": tfprotov5.SchemaNestedBlockNestingModeSet,
+		nesting := map[string]tfprotov5.SchemaNestedBlockNestingMode{"list": tfprotov5.SchemaNestedBlockNestingModeList,
+			"set":    tfprotov5.SchemaNestedBlockNestingModeSet,
 			"single": tfprotov5.SchemaNestedBlockNestingModeSingle}[n.Nesting]
 		if nesting == tfprotov5.SchemaNestedBlockNestingModeInvalid {
 			return nil, fmt.Errorf("%s: nesting %q is not known", name, n.Nesting)
 		}
-		out.BlockTypes = append(out.BlockTypes, &tfprotov5.SchemaNestedBlock{TypeName: name, Block: inner, Nesting: nesting, MinItems: int64(n.Min), MaxItems: int64(n.Max)})
+		out.BlockTypes = append(out.BlockTypes, &tfprotov5.SchemaNestedBlock{
+			TypeName: name, Block: inner, Nesting: nesting, MinItems: int64(n.Min), MaxItems: int64(n.Max),
+		})
 	}
 	return out, nil
 }
@@ -103,32 +110,47 @@ func (p *provider) GetMetadata(context.Context, *tfprotov5.GetMetadataRequest) (
 	return out, nil
 }
 
-func (p *provider) GetProviderSchema(context.Context, *tfprotov5.GetProviderSchemaRequest) (*tfprotov5.GetProviderSchemaResponse, error) {
+func (p *provider) GetProviderSchema(
+	context.Context, *tfprotov5.GetProviderSchemaRequest,
+) (*tfprotov5.GetProviderSchemaResponse, error) {
 	return &p.schemas, nil
 }
 
-func (p *provider) GetResourceIdentitySchemas(context.Context, *tfprotov5.GetResourceIdentitySchemasRequest) (*tfprotov5.GetResourceIdentitySchemasResponse, error) {
+func (p *provider) GetResourceIdentitySchemas(
+	context.Context, *tfprotov5.GetResourceIdentitySchemasRequest,
+) (*tfprotov5.GetResourceIdentitySchemasResponse, error) {
 	return &tfprotov5.GetResourceIdentitySchemasResponse{}, nil
 }
 
-func (p *provider) PrepareProviderConfig(_ context.Context, r *tfprotov5.PrepareProviderConfigRequest) (*tfprotov5.PrepareProviderConfigResponse, error) {
+func (p *provider) PrepareProviderConfig(
+	_ context.Context, r *tfprotov5.PrepareProviderConfigRequest,
+) (*tfprotov5.PrepareProviderConfigResponse, error) {
 	return &tfprotov5.PrepareProviderConfigResponse{PreparedConfig: r.Config}, nil
 }
 
-func (p *provider) ValidateResourceTypeConfig(context.Context, *tfprotov5.ValidateResourceTypeConfigRequest) (*tfprotov5.ValidateResourceTypeConfigResponse, error) {
+func (p *provider) ValidateResourceTypeConfig(
+	context.Context, *tfprotov5.ValidateResourceTypeConfigRequest,
+) (*tfprotov5.ValidateResourceTypeConfigResponse, error) {
 	return &tfprotov5.ValidateResourceTypeConfigResponse{}, nil
 }
 
-func (p *provider) ValidateDataSourceConfig(context.Context, *tfprotov5.ValidateDataSourceConfigRequest) (*tfprotov5.ValidateDataSourceConfigResponse, error) {
+func (p *provider) ValidateDataSourceConfig(
+	context.Context, *tfprotov5.ValidateDataSourceConfigRequest,
+) (*tfprotov5.ValidateDataSourceConfigResponse, error) {
 	return &tfprotov5.ValidateDataSourceConfigResponse{}, nil
 }
 
 // ConfigureProvider is where a plan or an apply without mocks ends.
-func (p *provider) ConfigureProvider(context.Context, *tfprotov5.ConfigureProviderRequest) (*tfprotov5.ConfigureProviderResponse, error) {
+func (p *provider) ConfigureProvider(
+	context.Context, *tfprotov5.ConfigureProviderRequest,
+) (*tfprotov5.ConfigureProviderResponse, error) {
 	return &tfprotov5.ConfigureProviderResponse{Diagnostics: []*tfprotov5.Diagnostic{{Severity: tfprotov5.DiagnosticSeverityError,
-		Summary: "this provider has schemas and nothing else", Detail: "It is for terraform validate and for tests with mock_provider. Remove the CLI configuration that names its mirror."}}}, nil
+		Summary: "this provider has schemas and nothing else", Detail: "It is for terraform validate and for tests " +
+			"with mock_provider. Remove the CLI configuration that names its mirror."}}}, nil
 }
 
-func (p *provider) StopProvider(context.Context, *tfprotov5.StopProviderRequest) (*tfprotov5.StopProviderResponse, error) {
+func (p *provider) StopProvider(
+	context.Context, *tfprotov5.StopProviderRequest,
+) (*tfprotov5.StopProviderResponse, error) {
 	return &tfprotov5.StopProviderResponse{}, nil
 }

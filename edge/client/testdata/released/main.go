@@ -57,7 +57,8 @@ func must[T any](v T, err error) T {
 func main() {
 	ctx, write := context.Background(), client.WriteOptions{}
 	var c service = must(client.New(client.Config{Server: os.Args[1], AdminServer: os.Args[1], Key: os.Args[2]}))
-	fmt.Println("put", must(c.PutStore(ctx, shortline.Store{ID: "a", Name: "A", Lat: 1, Tags: []string{"x"}})).Created())
+	fmt.Println("put",
+		must(c.PutStore(ctx, shortline.Store{ID: "a", Name: "A", Lat: 1, Tags: []string{"x"}})).Created())
 	fmt.Println("import", must(c.Import(ctx, client.CSV, strings.NewReader("id,name,lat,lng\nb,B,1,0.01\n"))).Created)
 	fmt.Println("set", must(c.SetQueue(ctx, shortline.QueueUpdate{ID: "a", Length: new(3)}, write)).WaitS)
 	fmt.Println("reported", must(c.Queue(ctx, "b", client.ReadOptions{Consistency: client.Strong})).Reported())

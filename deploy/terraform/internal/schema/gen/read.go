@@ -26,8 +26,10 @@ var (
 	interfacePattern = regexp.MustCompile(`(?ms)^export interface (\w+)[^{]*\{\n(.*?)^\}`)
 	propertyPattern  = regexp.MustCompile(`(?s)/\*\*(.*?)\*/\s+readonly \w+(\??): ([^;]+);`)
 	namePattern      = regexp.MustCompile(`[A-Z]\w*#(\w+)\}`)
-	entryPattern     = regexp.MustCompile(`(?s)\n\s+(\w+): \{\n\s+value: [^\n]+\n\s+isBlock: (true|false),\n\s+type: "(\w+)",\n\s+storageClassType: "(\w+)",\n\s+\}`)
-	computedPattern  = regexp.MustCompile(`// (\w+) - computed: true, optional: \w+, required: false\n\s+(?:get \w+\(\) \{\n\s+return ([^;]+);|this\._\w+ = new ([\w.]+)\(this, "\w+"(?:, (true|false))?\))`)
+	entryPattern     = regexp.MustCompile(`(?s)\n\s+(\w+): \{\n\s+value: [^\n]+\n\s+isBlock: (true|false),\n` +
+		`\s+type: "(\w+)",\n\s+storageClassType: "(\w+)",\n\s+\}`)
+	computedPattern = regexp.MustCompile(`// (\w+) - computed: true, optional: \w+, required: false\n` +
+		`\s+(?:get \w+\(\) \{\n\s+return ([^;]+);|this\._\w+ = new ([\w.]+)\(this, "\w+"(?:, (true|false))?\))`)
 )
 
 func interfaces(dts string) map[string]map[string]property {
@@ -40,7 +42,9 @@ func interfaces(dts string) map[string]map[string]property {
 				continue // of cdktf, not of the provider
 			}
 			kind := strings.TrimSpace(strings.TrimSuffix(p[3], "| cdktf.IResolvable"))
-			properties[names[len(names)-1][1]] = property{required: p[2] == "", many: strings.HasSuffix(kind, "[]"), kind: strings.TrimSuffix(kind, "[]")}
+			properties[names[len(names)-1][1]] = property{
+				required: p[2] == "", many: strings.HasSuffix(kind, "[]"), kind: strings.TrimSuffix(kind, "[]"),
+			}
 		}
 		out[m[1]] = properties
 	}
@@ -126,7 +130,8 @@ func (r *reader) computed(b *schema.Block, class string) error {
 
 // attributeType is the type of an argument in Terraform's JSON form.
 func attributeType(nesting, storage string) (json.RawMessage, error) {
-	element := map[string]string{"stringList": `"string"`, "numberList": `"number"`, "stringMap": `"string"`, "numberMap": `"number"`, "booleanMap": `"bool"`}[storage]
+	element := map[string]string{"stringList": `"string"`, "numberList": `"number"`, "stringMap": `"string"`,
+		"numberMap": `"number"`, "booleanMap": `"bool"`}[storage]
 	switch {
 	case nesting == "simple" && storage == "boolean":
 		return json.RawMessage(`"bool"`), nil
@@ -161,7 +166,8 @@ func (r *reader) computedType(getter, list string, set bool) (json.RawMessage, e
 		}
 		return json.Marshal([]any{map[bool]string{true: "set", false: "list"}[set], json.RawMessage(object)})
 	}
-	for part, kind := range map[string]string{"getStringAttribute(": `"string"`, "getNumberAttribute(": `"number"`, "getBooleanAttribute(": `"bool"`,
+	for part, kind := range map[string]string{"getStringAttribute(": `"string"`, "getNumberAttribute(": `"number"`,
+		"getBooleanAttribute(":   `"bool"`,
 		"getStringMapAttribute(": `["map","string"]`, "getNumberListAttribute(": `["list","number"]`} {
 		if strings.Contains(getter, part) {
 			return json.RawMessage(kind), nil
