@@ -1,4 +1,4 @@
-# Shortline. `make` alone lists what there is. GNU make 3.81 or newer.
+# Shortline. `make` alone lists the targets. It needs GNU make 3.81 or newer.
 
 GO          ?= go
 DATA        ?= shortline-data
@@ -16,16 +16,17 @@ STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
 TFLINT      := github.com/terraform-linters/tflint@v0.54.0
 VERSION     := $(shell git describe --tags --always --dirty 2>/dev/null || echo dev)
 
-# H3 and SQLite are C.
+# H3 and SQLite are written in C.
 export CGO_ENABLED = 1
 
 .DEFAULT_GOAL := help
-.PHONY: help run shops build client console test browser generators check lint chaos versions long bench measure-moves fuzz clean rules
+.PHONY: help run shops build client console test browser generators check lint chaos versions long
+.PHONY: bench measure-moves fuzz clean rules
 
 help: ## list the targets
-	@awk -F ':.*## ' '/^[a-z]+:.*## / { printf "make %-12s %s\n", $$1, $$2 }' $(firstword $(MAKEFILE_LIST))
+	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "make %-13s %s\n", $$1, $$2 }' $(firstword $(MAKEFILE_LIST))
 
-run: build ## start three regions with demo data on this machine, or one node where PostgreSQL and Redis cannot be had (ONE=1: one node)
+run: build ## start three regions with demo data; one node with ONE=1, or without PostgreSQL and Redis
 	@if [ -z "$(ONE)" ] && scripts/setup redis postgres; then \
 		echo "==> bin/shortline planet --simulate $(ARGS)"; \
 		exec bin/shortline planet --simulate $(ARGS); \
@@ -34,10 +35,10 @@ run: build ## start three regions with demo data on this machine, or one node wh
 	echo "==> bin/shortline serve --demo --simulate --data $(DATA) $(ARGS)"; \
 	exec bin/shortline serve --demo --simulate --data "$(DATA)" $(ARGS)
 
-# In a folder of its own, because make run leaves demo stores in the usual one.
+# The shops get their own data folder, because make run leaves demo stores in the default one.
 shops: DATA = shortline-shops
 shops: LISTEN = :8080
-shops: build ## start one node for your own shops, which phones in this network can reach (DATA=, LISTEN=:8080)
+shops: build ## start one node for your own shops, reachable from this network (DATA=, LISTEN=:8080)
 	@echo "==> bin/shortline serve --listen $(LISTEN) --data $(DATA) $(ARGS)"
 	@exec bin/shortline serve --listen "$(LISTEN)" --data "$(DATA)" $(ARGS)
 
@@ -46,28 +47,29 @@ build: ## build bin/shortline
 	@echo "==> building bin/shortline $(VERSION)"
 	@$(GO) build -trimpath -ldflags "-X main.version=$(VERSION)" -o bin/shortline ./cmd/shortline
 
-client: ## build the JavaScript client from edge/client/js/src: the npm package, and edge/shortline.js, which the binary embeds
+client: ## build edge/client/js/src into the npm package and the embedded edge/shortline.js
 	@scripts/setup node
 	@echo "==> npm ci, npm run build in edge/client/js"
 	@cd edge/client/js && npm ci --silent && npm run --silent build
 
-console: ## build the map console from edge/console/src into edge/console/dist, which the binary embeds
+console: ## build the web pages in edge/console/src into the embedded edge/console/dist
 	@scripts/setup vite
 	@echo "==> npm ci, npm run check, npm run build in edge/console"
 	@cd edge/console && npm ci --silent --no-audit --no-fund && npm run --silent check && npm run --silent build
 
-# Tests that need PostgreSQL, Redis, Chromium or Node.js skip where these are missing; here they have been installed, so that would be a fault.
+# Tests normally skip if PostgreSQL, Redis, Chromium or Node.js is missing. These targets install them, so a missing
+# program is a failure.
 test long: export SHORTLINE_REQUIRE_SERVERS = 1
 
 test: ## run all tests (RACE=-race: with the race detector)
 	@scripts/setup go cc redis postgres pgbouncer nginx haproxy caddy mosquitto chromium node curl promtool
 	@echo "==> go test $(RACE) ./..."
-	@$(GO) build $(RACE) ./... # first, for the tests start many processes and want the cores
+	@$(GO) build $(RACE) ./... # build first: the tests start many processes and need the cores
 	@$(GO) test $(RACE) -timeout $(TIMEOUT) ./...
 	@$(MAKE) --no-print-directory browser
 
-# Built as go test builds, so that all of it but the program is there already.
-browser: ## use the map console in Chromium, with Playwright, over one node and three regions (part of make test; ARGS=)
+# The build uses the same flags as go test, so all packages but the program itself are already cached.
+browser: ## test the pages with Playwright, on one node and on three regions (part of make test; ARGS=)
 	@if scripts/setup go cc redis postgres nginx chromium poppler node curl; then \
 		echo "==> Playwright in edge/console/e2e" && $(GO) build -o bin/shortline-tested ./cmd/shortline && \
 		(cd edge/client/js && npm ci --silent) && \
@@ -78,20 +80,21 @@ browser: ## use the map console in Chromium, with Playwright, over one node and 
 		[ -z "$$CI" ] && [ "$$SHORTLINE_REQUIRE_SERVERS" != 1 ]; \
 	fi
 
-generators: ## lint /openapi.json, and run the clients that four generators make of it
+generators: ## lint /openapi.json, generate clients from it with four generators, and run them
 	@scripts/setup go cc vite curl
 	@echo "==> edge/generators"
 	@$(GO) build -o bin/shortline-tested ./cmd/shortline
 	@edge/generators/check
 
-check: lint ## all that a change must pass: make lint, make test with the race detector, make generators
+check: lint ## run what every change must pass: make lint, make test with the race detector, make generators
 	@$(MAKE) --no-print-directory test RACE=-race
 	@$(MAKE) --no-print-directory generators
 
-lint: ## all of make check but the tests: format, vet, staticcheck, go.mod, console, Terraform, Helm chart, alerts, known vulnerabilities
+lint: ## check format, vet, staticcheck, go.mod, built files, Terraform, Helm, alerts and vulnerabilities
 	@scripts/setup go cc promtool
 	@echo "==> gofmt"
-	@files=$$(find . -path './.?*' -prune -o -name '*.go' -print0 | xargs -0 "$$($(GO) env GOROOT)/bin/gofmt" -l) || exit 1; \
+	@files=$$(find . -path './.?*' -prune -o -name '*.go' -print0 | \
+		xargs -0 "$$($(GO) env GOROOT)/bin/gofmt" -l) || exit 1; \
 	if [ -n "$$files" ]; then echo "not as gofmt writes it (run: gofmt -w FILE):"; echo "$$files"; exit 1; fi
 	@echo "==> go vet ./..."
 	@$(GO) vet ./...
@@ -111,29 +114,33 @@ lint: ## all of make check but the tests: format, vet, staticcheck, go.mod, cons
 
 terraform: ## check the modules in deploy/terraform with Terraform, without AWS (part of make lint)
 	@echo "==> deploy/terraform"
-	@cd deploy/terraform/internal && $(GO) mod tidy -diff && $(GO) vet ./... && $(GO) test -v -count=1 -timeout $(TIMEOUT) .
+	@cd deploy/terraform/internal && $(GO) mod tidy -diff && $(GO) vet ./... && \
+		$(GO) test -v -count=1 -timeout $(TIMEOUT) .
 	@echo "==> tflint without the rules for AWS, which it would fetch (tflint --init)"
-	@own=$$(mktemp -d) && trap 'rm -rf "$$own"' EXIT && sed '/^plugin "aws"/,/^}/d' deploy/terraform/.tflint.hcl >"$$own/own.hcl" && \
+	@own=$$(mktemp -d) && trap 'rm -rf "$$own"' EXIT && \
+		sed '/^plugin "aws"/,/^}/d' deploy/terraform/.tflint.hcl >"$$own/own.hcl" && \
 		cd deploy/terraform && $(GO) run $(TFLINT) --config "$$own/own.hcl" --recursive
 
 charts: ## check the Helm chart and the compose files in deploy, without a cluster (part of make lint)
 	@echo "==> deploy/helm and deploy/container"
 	@cd deploy/internal && $(GO) mod tidy -diff && $(GO) vet ./... && $(GO) test -count=1 -timeout $(TIMEOUT) .
 
-chaos: ## break three regions at random under load and hold what they promise, as root (DURATION=10m, SEED= of an earlier run); see docs/testing.md
+# SEED takes the seed of an earlier run. See docs/testing.md.
+chaos: ## break three regions at random under load and check their guarantees; as root (DURATION=10m, SEED=)
 	@scripts/setup go cc redis postgres
 	@SHORTLINE_CHAOS="$(DURATION)" SHORTLINE_CHAOS_SEED="$(SEED)" SHORTLINE_REQUIRE_SERVERS=1 \
 		$(GO) test -run '^TestChaos$$' -count=1 -v -timeout 0 ./cmd/shortline
 
-versions: ## test PostgreSQL 15 to 18, the move between them, Valkey and the last release (part of make long; ARGS="18 valkey")
+versions: ## test PostgreSQL 15 to 18, upgrades between them, Valkey and the last release (ARGS="18 valkey")
 	@scripts/setup go cc redis postgres pgbouncer
 	@GO="$(GO)" scripts/versions $(ARGS)
 
-# One package after the other, for some tests hold times. What fails does not keep the rest from running.
+# This takes a night and needs an idle machine. Packages run one at a time, because some tests check timing. A failure
+# does not stop the remaining steps.
 long: export SHORTLINE_TEST_LONG = 1
 long: export SHORTLINE_TEST_CALM = 15m
-long: then = $(MAKE) --no-print-directory# by another name, or make -n would run the tests too
-long: ## run all tests at their full length, then make browser, make versions and make chaos (DURATION=10m): for a night, as root, on a machine with nothing else to do
+long: then = $(MAKE) --no-print-directory# an alias, or make -n would run the tests too
+long: ## run all tests at full length, then make browser, versions and chaos; as root (DURATION=10m)
 	@scripts/setup go cc redis postgres pgbouncer nginx haproxy caddy mosquitto chromium node curl promtool nft
 	@echo "==> go test ./... at full length"
 	@$(GO) build ./...
@@ -147,16 +154,17 @@ long: ## run all tests at their full length, then make browser, make versions an
 rules: ## check the rules and alerts in deploy/prometheus with promtool (part of make lint)
 	@if scripts/setup promtool; then \
 		echo "==> promtool in deploy/prometheus" && cd deploy/prometheus && \
-		promtool check config --syntax-only prometheus.yml >/dev/null && promtool check rules rules.yml alerts.yml && promtool test rules tests.yml; \
+		promtool check config --syntax-only prometheus.yml >/dev/null && \
+		promtool check rules rules.yml alerts.yml && promtool test rules tests.yml; \
 	else \
 		echo "==> SKIPPED: no promtool: deploy/prometheus is not checked"; [ -z "$$CI" ]; \
 	fi
 
-vulnerable: ## look for known faults in what the program uses, where the database can be reached (part of make lint)
+vulnerable: ## look for known vulnerabilities, if their database is reachable (part of make lint)
 	@echo "==> govulncheck"
 	@scripts/vulnerabilities
 
-ship: ## make in dist/ what is released: program, SBOM, Debian package, sums
+ship: ## build the release in dist/: program, SBOM, Debian package, checksums
 	@scripts/setup go cc
 	@scripts/ship
 
@@ -169,7 +177,7 @@ image: ## build the node's image with buildah, and run it; as root, takes minute
 	@scripts/setup go cc
 	@scripts/image-check
 
-bench: ## measure: Go benchmarks, then HTTP, Redis and PostGIS on the same stores (BENCH=regexp, BENCHTIME=, ARGS=)
+bench: ## run Go benchmarks, then HTTP, Redis and PostGIS on the same stores (BENCH=regexp, BENCHTIME=, ARGS=)
 	@scripts/setup go cc
 	@echo "==> go test -bench '$(BENCH)' $(BENCH_PKGS)"
 	@$(GO) test -run '^$$' -bench '$(BENCH)' -benchtime $(BENCHTIME) -benchmem -timeout 1h $(BENCH_PKGS)
@@ -177,7 +185,8 @@ bench: ## measure: Go benchmarks, then HTTP, Redis and PostGIS on the same store
 	@echo "==> go run ./bench $(ARGS)"
 	@$(GO) run ./bench $(ARGS)
 
-measure-moves: ## kill the primary region, cut it off and kill the control leader, over and over under load, with and without --wan; half an hour (MOVES=kill:20,isolate:10,leader:10)
+# This repeatedly kills the primary region, isolates it, and kills the control leader, with and without --wan.
+measure-moves: ## measure failovers under load; takes half an hour (MOVES=kill:20,isolate:10,leader:10)
 	@scripts/setup go cc redis postgres
 	@echo "==> go run ./bench -parts failover -failover-wan both -failover-kinds $(MOVES) $(ARGS)"
 	@$(GO) run ./bench -parts failover -failover-wan both -failover-kinds $(MOVES) $(ARGS)
@@ -185,7 +194,8 @@ measure-moves: ## kill the primary region, cut it off and kill the control leade
 fuzz: ## fuzz each target in turn (FUZZTIME=1m)
 	@scripts/setup go cc
 	@list=$$($(GO) test -list '^Fuzz' ./...) || { echo "$$list"; exit 1; }; \
-	echo "$$list" | awk '/^Fuzz/ { names[++n] = $$1 } $$1 == "ok" { for (i = 1; i <= n; i++) print names[i], $$2; n = 0 }' | \
+	echo "$$list" | \
+	awk '/^Fuzz/ { names[++n] = $$1 } $$1 == "ok" { for (i = 1; i <= n; i++) print names[i], $$2; n = 0 }' | \
 	while read -r name pkg; do \
 		echo "==> $$name in $$pkg for $(FUZZTIME)"; \
 		$(GO) test -run '^$$' -fuzz "^$$name\$$" -fuzztime $(FUZZTIME) "$$pkg" </dev/null || exit 1; \
