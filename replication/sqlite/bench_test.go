@@ -60,7 +60,7 @@ func benchOpen(b *testing.B) *Store {
 	return s
 }
 
-// cpuUse reports the processor time of an operation beside its duration, for machines that do other things as well.
+// cpuUse reports an operation's CPU time as well as its duration. That helps on a busy machine.
 func cpuUse(b *testing.B) (report func()) {
 	used := func() time.Duration {
 		var u syscall.Rusage
@@ -82,7 +82,7 @@ func benchmarkCommitQueue(b *testing.B, n int) {
 		writes := make([]replication.Write, n)
 		first, length := rng.IntN(benchStores), rng.IntN(40)
 		for i := range writes {
-			// Far apart, so that hardly two rows share a page.
+			// The stores are far apart, so that rows rarely share a page.
 			writes[i].Items = []replication.Item{
 				{Queue: &shortline.QueueUpdate{ID: benchID((first + i*7919) % benchStores), Length: &length}},
 			}

@@ -15,10 +15,11 @@ import (
 	"github.com/shortline/shortline/replication"
 )
 
-// Commit implements replication.Committer. It reads the rows that the writes speak of, decides in memory, and writes what
-// came of it, each with a handful of statements however many writes there are. A context that ends before COMMIT leaves
-// nothing; from there on it is not looked at. Writes that change nothing take no transaction number, and their token
-// covers everything committed before.
+// Commit implements replication.Committer. It reads the rows that the writes touch, decides in memory, and writes the
+// results. Reading and writing take only a few statements, even for many writes.
+//
+// If the context ends before COMMIT, nothing is written. From COMMIT on, the context is ignored. Writes that change
+// nothing take no transaction number, and their token covers all earlier commits.
 func (s *Store) Commit(
 	ctx context.Context, writes []replication.Write,
 ) ([]replication.Result, replication.Token, error) {
@@ -58,14 +59,14 @@ func (s *Store) Commit(
 	return c.results, replication.Token{Epoch: uint64(c.epoch), XID: uint64(c.xid)}, nil
 }
 
-// commit is the I/O around a batch.
+// commit does the I/O for one batch.
 type commit struct {
 	w          *writer
 	b          replication.Plan
-	numbers    map[shortline.StoreID]int64 // of the rows of stores
+	numbers    map[shortline.StoreID]int64 // the column stores.no
 	nextStore  int64
 	results    []replication.Result
-	epoch, xid int64 // xid: of the last transaction that has changes, in the end perhaps this one
+	epoch, xid int64 // xid is the last transaction with changes; store may advance it to this one
 }
 
 var (
@@ -105,7 +106,7 @@ var (
 		"queue_rev, hash, body, learned_s)", "")
 )
 
-// load reads the control row and every row that the writes speak of.
+// load reads the control row and every row that the writes touch.
 func (c *commit) load(writes []replication.Write) error {
 	err := c.w.query("SELECT epoch, last_xid, next_store FROM control", nil, func(row []driver.Value) error {
 		return ints(row, &c.epoch, &c.xid, &c.nextStore)
@@ -117,10 +118,10 @@ func (c *commit) load(writes []replication.Write) error {
 		return fmt.Errorf("control: %w", err)
 	}
 	c.b.Rollups = map[replication.RollupID]*replication.Sums{}
-	stores, puts := map[shortline.StoreID]bool{}, false // true: the body is wanted
+	stores, puts := map[shortline.StoreID]bool{}, false // true in stores: load the body too
 	notes := map[shortline.StoreID]bool{}
 	keys, answers := map[shortline.KeyID]bool{}, map[replication.AnswerID]bool{}
-	row := func(id shortline.StoreID) { // without its body, unless another item wants that
+	row := func(id shortline.StoreID) { // skips the body, unless another item needs it
 		if _, there := stores[id]; !there {
 			stores[id] = false
 		}
@@ -237,8 +238,8 @@ func scanQueue(r *replication.PlanStore, row []driver.Value) error {
 	if r.QueueGone = row[1] == nil; r.QueueGone {
 		row[1], row[2] = int64(0), int64(0)
 	}
-	if err := ints(row, &rev, &length, &at, &hour, &r.Newest.Samples, &r.Newest.Sum, &r.Newest.SumSq,
-		&r.Newest.Min, &r.Newest.Max,
+	if err := ints(row, &rev, &length, &at, &hour,
+		&r.Newest.Samples, &r.Newest.Sum, &r.Newest.SumSq, &r.Newest.Min, &r.Newest.Max,
 		&r.Flow.Served, &r.Flow.BusyMS); err != nil {
 		return err
 	}
@@ -292,7 +293,7 @@ func (c *commit) loadAnswers(ids map[replication.AnswerID]bool) error {
 	})
 }
 
-// store writes what the batch has changed. Only changes take a transaction number; nothing else moves the feed.
+// store writes what the batch changed. Only a batch with changes takes a transaction number and advances the feed.
 func (c *commit) store() error {
 	b := &c.b
 	for _, id := range slices.Sorted(maps.Keys(b.Stores)) {
@@ -327,8 +328,8 @@ func (c *commit) store() error {
 	now := b.Now.UnixMilli()
 	for i := range b.Changes {
 		ch := &b.Changes[i]
-		c.w.add(c.xid, int64(i+1), c.epoch, int64(ch.Kind), int64(ch.Rev), now, ch.Subject, nil, nil,
-			nil, nil, nil, nil)
+		c.w.add(c.xid, int64(i+1), c.epoch, int64(ch.Kind), int64(ch.Rev), now, ch.Subject,
+			nil, nil, nil, nil, nil, nil)
 		optional := c.w.args[len(c.w.args)-6:]
 		switch ch.Kind {
 		case shortline.QueueSet:
@@ -350,7 +351,7 @@ func (c *commit) store() error {
 		return fmt.Errorf("changes: %w", err)
 	}
 	for i := range b.Changes {
-		if b.Changes[i].Notes == nil { // as most are
+		if b.Changes[i].Notes == nil { // the usual case
 			continue
 		}
 		body, err := json.Marshal(b.Changes[i].Notes)
@@ -427,7 +428,7 @@ func (c *commit) storeRows() error {
 // millisecondsPerHour converts between the two units of time in the file.
 const millisecondsPerHour = int64(time.Hour / time.Millisecond)
 
-// floorHour is the hour since 1970 in which t lies.
+// floorHour returns the hour that contains t, counted from 1970.
 func floorHour(t time.Time) int64 {
 	ms := t.UnixMilli()
 	h := ms / millisecondsPerHour

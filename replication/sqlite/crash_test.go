@@ -18,10 +18,11 @@ import (
 	"github.com/shortline/shortline/replication"
 )
 
-// The crash test kills a real process amid its writes, at a random acknowledgement, and looks for every write that it had
-// acknowledged. SHORTLINE_CRASH_RUNS says how often (3), SHORTLINE_CRASH_SEED repeats one (logged with each run).
+// The crash test kills a real writer process at a random acknowledgement. It then looks for every acknowledged write.
+// SHORTLINE_CRASH_RUNS sets the number of runs (default 3). Each run logs its seed, and SHORTLINE_CRASH_SEED repeats
+// that run.
 const (
-	crashDirEnv  = "SHORTLINE_CRASH_DIR" // in the child: be the writer
+	crashDirEnv  = "SHORTLINE_CRASH_DIR" // makes the child process the writer
 	crashRunsEnv = "SHORTLINE_CRASH_RUNS"
 	crashSeedEnv = "SHORTLINE_CRASH_SEED"
 
@@ -45,8 +46,8 @@ func crashID(i int) shortline.StoreID { return storeName(i % crashStores) }
 
 func storeName(i int) shortline.StoreID { return shortline.StoreID(fmt.Sprintf("crash-%04d", i)) }
 
-// crashWriter commits numbered queue writes in groups and says of each group, once Commit has returned, what it was told:
-// "ack FIRST EPOCH XID REV…", with the rev of each queue. It does not end by itself, but with its standard input.
+// crashWriter commits numbered queue writes in groups. After each Commit it prints the result as "ack FIRST EPOCH XID
+// REV…", with the rev of each queue. It ends only when its standard input closes.
 func crashWriter(dir string) error {
 	ctx := context.Background()
 	s, err := Open(ctx, Config{Dir: dir})
@@ -114,8 +115,8 @@ func TestCrashKeepsAcknowledgedWrites(t *testing.T) {
 	}
 }
 
-// crashOnce kills the writer after that many acknowledgements. Those already on their way to us count as well: they were
-// printed after their commit.
+// crashOnce kills the writer after killAt acknowledgements. Acknowledgements that are still in the pipe count too,
+// because they were printed after their commit.
 func crashOnce(t *testing.T, killAt int) {
 	dir := t.TempDir()
 	exe, err := os.Executable()
@@ -176,7 +177,7 @@ func checkAfterCrash(t *testing.T, dir string, acks []string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if n := len(acks); n > 0 { // the check itself is checked: it misses a write that was never made
+	if n := len(acks); n > 0 { // the check must notice a write that was never made
 		forged := strings.Replace(acks[n-1], " ", " 1", 1)
 		if _, err := checkFeed(page, append(acks[:n-1:n-1], forged)); err == nil {
 			t.Errorf("an acknowledgement of what was never written was believed: %s", forged)
@@ -244,7 +245,7 @@ func checkFeed(page replication.Page, acks []string) (last map[shortline.StoreID
 			}
 		}
 	}
-	// Whole transactions or nothing; at most one of them was not acknowledged in time.
+	// The feed must hold only whole transactions. At most one of them may be unacknowledged.
 	if len(feed)%crashBatch != 0 || len(feed) < len(acks)*crashBatch || len(feed) > (len(acks)+1)*crashBatch {
 		return nil, fmt.Errorf("%d writes are in the feed after %d acknowledged groups of %d",
 			len(feed), len(acks), crashBatch)

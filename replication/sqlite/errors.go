@@ -12,7 +12,7 @@ import (
 	"github.com/shortline/shortline/replication"
 )
 
-// explain says what was being done and, where SQLite's error has a remedy, which one it is.
+// explain adds the operation to err, and the remedy if there is one.
 func (s *Store) explain(doing string, err error) error {
 	switch remedy := remedy(err, s.dir); {
 	case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):
@@ -41,8 +41,7 @@ func remedy(err error, dir string) string {
 	switch e.Code {
 	case sqlite3.ErrCorrupt, sqlite3.ErrNotADB:
 		return "the database in " + dir + " is damaged; stop shortline, keep a copy of the folder, " +
-			"then restore a backup, or save what can be read with: sqlite3 " +
-			dbName + " .recover"
+			"then restore a backup, or save what can be read with: sqlite3 " + dbName + " .recover"
 	case sqlite3.ErrReadonly, sqlite3.ErrPerm, sqlite3.ErrCantOpen, sqlite3.ErrAuth:
 		return rightsRemedy(dir)
 	case sqlite3.ErrIoErr:
@@ -65,9 +64,9 @@ func diskFull(e sqlite3.Error) bool {
 		(e.SystemErrno == syscall.ENOSPC || e.SystemErrno == syscall.EDQUOT)
 }
 
-// commitFailure says what is known when COMMIT itself failed. A full disk and a lock that was not given stop it before its
-// last page, which is the one that counts, is written. After anything else, such as a failed fsync, that page may be on
-// the disk and count again when the file is next opened after a crash.
+// commitFailure decides whether the outcome of a failed COMMIT is known. A transaction counts once its last page is
+// written. A full disk or a busy lock stops COMMIT before that. After other errors, such as a failed fsync, the page
+// may be on disk. The transaction may then reappear when the file is opened after a crash.
 func commitFailure(err error) error {
 	var e sqlite3.Error
 	if errors.As(err, &e) &&

@@ -12,7 +12,7 @@ import (
 	"syscall"
 )
 
-// lockFolder makes the folder where it is missing, and takes its lock; the lock ends with the process at the latest.
+// lockFolder creates the folder if needed and locks it. The lock never outlives the process.
 func lockFolder(dir string) (*os.File, error) {
 	if err := makeFolder(dir); err != nil {
 		return nil, err
@@ -20,9 +20,8 @@ func lockFolder(dir string) (*os.File, error) {
 	f, err := os.OpenFile(filepath.Join(dir, lockName), os.O_RDWR|os.O_CREATE, 0o600)
 	switch {
 	case errors.Is(err, fs.ErrPermission), errors.Is(err, syscall.EROFS):
-		return nil,
-			fmt.Errorf("data folder %s is not writable by user id %d: change its owner (chown -R) or pass "+
-				"another --data: %w", dir, os.Geteuid(), err)
+		return nil, fmt.Errorf("data folder %s is not writable by user id %d: change its owner (chown -R) or pass "+
+			"another --data: %w", dir, os.Geteuid(), err)
 	case err != nil:
 		return nil, fmt.Errorf("data folder %s: %w", dir, err)
 	}
@@ -30,10 +29,10 @@ func lockFolder(dir string) (*os.File, error) {
 	switch {
 	case errors.Is(err, syscall.EWOULDBLOCK):
 		owner := lockOwner(f)
-		return nil,
-			errors.Join(
-				fmt.Errorf("data folder %s is in use by another shortline (pid %s); stop it or pass another --data",
-					dir, owner), f.Close())
+		return nil, errors.Join(
+			fmt.Errorf("data folder %s is in use by another shortline (pid %s); stop it or pass another --data",
+				dir, owner),
+			f.Close())
 	case err != nil:
 		return nil, errors.Join(fmt.Errorf("data folder %s cannot be locked; it must be on a local disk: %w", dir, err),
 			f.Close())
@@ -47,7 +46,7 @@ func lockFolder(dir string) (*os.File, error) {
 	return f, nil
 }
 
-// lockOwner reads who holds the lock. It is a hint for people: the holder may be about to write it.
+// lockOwner reads the pid of the lock's holder. It is only a hint, because the holder may not have written it yet.
 func lockOwner(f *os.File) string {
 	b, err := io.ReadAll(io.LimitReader(f, 32))
 	pid := strings.TrimSpace(string(b))
@@ -57,10 +56,11 @@ func lockOwner(f *os.File) string {
 	return pid
 }
 
-// unlockFolder leaves the lock file in place, empty: removing it would let two processes lock two files of one name.
+// unlockFolder releases the lock and leaves its file empty. If it removed the file, two processes could lock different
+// files of the same name.
 func unlockFolder(f *os.File) error { return errors.Join(f.Truncate(0), f.Close()) }
 
-// makeFolder makes dir for its owner only, and writes its name in the folder above down to the disk.
+// makeFolder creates dir with access for its owner only, and syncs the parent folder.
 func makeFolder(dir string) error {
 	info, err := os.Stat(dir)
 	switch {
@@ -82,7 +82,7 @@ func makeFolder(dir string) error {
 	if err != nil {
 		return fmt.Errorf("data folder %s: %w", dir, err)
 	}
-	// Some file systems refuse to sync a folder; there is nothing more to be done on these.
+	// Some file systems refuse to sync a folder. Nothing more can be done there.
 	if err := parent.Sync(); err != nil && !errors.Is(err, syscall.EINVAL) {
 		return errors.Join(fmt.Errorf("data folder %s: %w", dir, err), parent.Close())
 	}

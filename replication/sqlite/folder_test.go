@@ -56,7 +56,7 @@ func contents(t *testing.T, dir string) map[string][]byte {
 		t.Fatal(err)
 	}
 	for _, e := range entries {
-		if e.Name() == lockName || strings.HasSuffix(e.Name(), "-shm") { // the second is scratch space that SQLite makes anew
+		if e.Name() == lockName || strings.HasSuffix(e.Name(), "-shm") { // SQLite recreates the -shm file
 			continue
 		}
 		b, err := os.ReadFile(filepath.Join(dir, e.Name()))
@@ -101,7 +101,7 @@ func TestOpenRefusesAFolderInUse(t *testing.T) {
 	dir := t.TempDir()
 	s := mustOpen(t, dir)
 	expectRefusal(t, dir, dir, "in use by another shortline", fmt.Sprintf("pid %d", os.Getpid()), "--data")
-	commitOne(t, s, putOf("a", "A")) // the first one goes on
+	commitOne(t, s, putOf("a", "A")) // the first Store still works
 	if err := s.Close(); err != nil {
 		t.Fatal(err)
 	}
@@ -180,7 +180,7 @@ func TestOpenRefusesAndChangesNothing(t *testing.T) {
 			}
 			before := contents(t, dir)
 			expectRefusal(t, dir, c.words...)
-			expectRefusal(t, dir, c.words...) // the lock was given back
+			expectRefusal(t, dir, c.words...) // the lock was released
 			after := contents(t, dir)
 			for name := range before {
 				if !bytes.Equal(before[name], after[name]) {
@@ -201,7 +201,7 @@ func write(t *testing.T, dir, name string, b []byte) {
 	}
 }
 
-// alter runs sql on the file; without fold, what it did is left in the log as by a process that was killed.
+// alter runs sql on the file. Without fold, the changes stay in the WAL, as if the process had been killed.
 func alter(t *testing.T, dir, sql string, fold bool) {
 	t.Helper()
 	path := filepath.Join(dir, dbName)
@@ -312,7 +312,7 @@ func TestCommitSaysThatTheDiskIsFull(t *testing.T) {
 		t.Errorf("after that there are %d stores, %v", len(rows), err)
 	}
 	limit(1 << 30)
-	commitOne(t, s, items...) // room was made
+	commitOne(t, s, items...) // there is space again
 }
 
 func TestCommitFailure(t *testing.T) {
@@ -332,7 +332,7 @@ func TestCommitFailure(t *testing.T) {
 	}
 }
 
-// TestReadsDoNotWaitForTheWriter: reads see the state before while a transaction is open.
+// While a transaction is open, reads see the state before it.
 func TestReadsDoNotWaitForTheWriter(t *testing.T) {
 	s := mustOpen(t, t.TempDir())
 	commitOne(t, s, putOf("a", "A"))
@@ -355,7 +355,7 @@ func TestReadsDoNotWaitForTheWriter(t *testing.T) {
 	}
 }
 
-// TestLogIsBounded: a read that goes on for very long stops the log from being folded, and once it ends the log is cut.
+// A very long read blocks checkpoints. The WAL is truncated after the read ends.
 func TestLogIsBounded(t *testing.T) {
 	s := mustOpen(t, t.TempDir())
 	commitOne(t, s, putOf("a", "A"), putOf("b", "B"))
@@ -390,7 +390,7 @@ func TestLogIsBounded(t *testing.T) {
 	}
 }
 
-// TestPruneGivesSpaceBack: what pruned changes leave is used again or given back, and a large prune takes several transactions.
+// The space of pruned changes is reused or released. A large prune takes several transactions.
 func TestPruneGivesSpaceBack(t *testing.T) {
 	t.Parallel()
 	now := time.Unix(1_800_000_000, 0)
@@ -453,7 +453,8 @@ func TestDamagedRowsAreNamed(t *testing.T) {
 	}
 }
 
-// asNobody runs f as a user that does not own what the test made. Root bypasses all rights, so its thread changes its user.
+// asNobody runs f as a user who does not own the test's files. Root bypasses permissions, so under root the thread
+// changes its user.
 func asNobody(t *testing.T, f func()) {
 	t.Helper()
 	if os.Geteuid() != 0 {
@@ -476,7 +477,7 @@ func asNobody(t *testing.T, f func()) {
 	f()
 }
 
-// A folder of an older schema, such as that of a release, is brought forward with what is in it.
+// A folder with an older schema, such as a released one, is migrated and keeps its data.
 func TestOpenMigratesAnOldFolder(t *testing.T) {
 	for version, more := range map[int][]string{
 		1: nil,
@@ -517,7 +518,8 @@ func TestOpenMigratesAnOldFolder(t *testing.T) {
 	}
 }
 
-// makeFolderOf makes a folder of a schema of before, with a store that has a queue, the change that made it and the answer to who asked for that.
+// makeFolderOf creates a folder with an older schema. It holds a store with a queue, the change that made it, and the
+// stored answer to that request.
 func makeFolderOf(t *testing.T, dir string, version int, more []string) {
 	t.Helper()
 	all := migrations
@@ -550,7 +552,7 @@ func makeFolderOf(t *testing.T, dir string, version int, more []string) {
 	}
 }
 
-// On macOS a plain fsync leaves the data in the disk's own memory.
+// On macOS a plain fsync leaves the data in the disk's cache.
 func TestSyncsInFull(t *testing.T) {
 	s := mustOpen(t, t.TempDir())
 	for _, name := range []string{"fullfsync", "checkpoint_fullfsync"} {

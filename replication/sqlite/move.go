@@ -16,8 +16,8 @@ import (
 	"github.com/shortline/shortline/replication"
 )
 
-// Backup copies the database of a data folder into a new file, as it is at one moment, also while a node uses it. Under the name shortline.db in an
-// empty folder it is a data folder.
+// Backup writes a consistent copy of a data folder's database to a new file, even while a node uses it. To restore the
+// copy, name it shortline.db and put it in an empty folder.
 func Backup(dir, file string) (err error) {
 	path, err := filepath.Abs(filepath.Join(dir, dbName)) // SQLite's URIs take no relative path
 	if err != nil {
@@ -53,7 +53,7 @@ func Backup(dir, file string) (err error) {
 	return rename(part, file)
 }
 
-// rename moves a file that is whole, so that it is under one of the names after a crash.
+// rename syncs and moves a finished file. After a crash, the file exists under one of the two names.
 func rename(from, to string) error {
 	f, err := os.Open(from)
 	if err != nil {
@@ -68,10 +68,10 @@ func rename(from, to string) error {
 	return durable.SyncFolder(filepath.Dir(to))
 }
 
-// movedName is what the database is called once it has been moved elsewhere.
+// movedName is the database's file name after its data has moved elsewhere.
 const movedName = dbName + ".moved"
 
-// Retire closes the store for good and puts its database aside in its folder, under the name returned.
+// Retire closes the store permanently and renames its database within the folder. It returns the new name.
 func (s *Store) Retire() (name string, err error) {
 	if err := s.Close(); err != nil {
 		return "", err
@@ -80,17 +80,22 @@ func (s *Store) Retire() (name string, err error) {
 	return name, rename(filepath.Join(s.dir, dbName), name)
 }
 
-// Holds tells whether a data folder has a database.
+// Holds reports whether a data folder has a database.
 func Holds(dir string) bool {
 	_, err := os.Stat(filepath.Join(dir, dbName))
 	return err == nil
 }
 
-// chunk is how many stores Move hands over at once.
+// chunk is how many stores Move exports at once.
 const chunk = 1000
 
-// Move hands over everything that another store needs to go on from here, as rows that are new to it: stores and tombstones with their queues, notes
-// and hours, keys, and the answers to requests that may come again. Nobody else uses the store meanwhile.
+// Move exports everything that another database needs to take over, as rows that are marked new:
+//
+//   - stores and tombstones, with their queues, notes and hourly rollups
+//   - keys
+//   - the answers to requests that may be retried
+//
+// Nobody else may use the store meanwhile.
 func (s *Store) Move(ctx context.Context, each func(*replication.Plan) error) error {
 	if err := s.acquire(ctx); err != nil {
 		return err
@@ -153,7 +158,7 @@ func (s *Store) moveAnswers(each func(*replication.Plan) error) error {
 	}
 }
 
-// moveStores reads the stores after an id; last is "" where there are none.
+// moveStores reads one chunk of the stores after an id. If there are none, last is "".
 func (s *Store) moveStores(after string) (_ *replication.Plan, last string, err error) {
 	c := commit{w: s.w, numbers: map[shortline.StoreID]int64{}}
 	ids := map[shortline.StoreID]bool{}

@@ -8,8 +8,9 @@ import (
 	"github.com/shortline/shortline/replication"
 )
 
-// Prune implements replication.Store, a few thousand rows a transaction, so that commits wait for one of these at most.
-// It stops at the first change that is not older than changesBefore, even where the clock went back and older dates follow.
+// Prune implements replication.Store. Each transaction deletes a few thousand rows, and a commit waits for at most one
+// such transaction. Prune stops at the first change that is not older than changesBefore, even if the clock went back
+// and older changes follow.
 func (s *Store) Prune(ctx context.Context, changesBefore, now time.Time) error {
 	for _, step := range []struct {
 		doing string
@@ -37,7 +38,7 @@ func (s *Store) Prune(ctx context.Context, changesBefore, now time.Time) error {
 	return nil
 }
 
-// pruneChanges drops one chunk of changes and notes in the same transaction where the feed begins now.
+// pruneChanges deletes one chunk of changes. The same transaction records where the feed now begins.
 func (s *Store) pruneChanges(before time.Time) (more bool, err error) {
 	w := s.w
 	err = w.transact(func() error {
@@ -69,7 +70,7 @@ func (s *Store) pruneChanges(before time.Time) (more bool, err error) {
 	return more && err == nil, err
 }
 
-// pruneAnswers drops one chunk of idempotency rows whose life is over.
+// pruneAnswers deletes one chunk of expired idempotency rows.
 func (s *Store) pruneAnswers(now time.Time) (more bool, err error) {
 	w := s.w
 	err = w.transact(func() error {
@@ -84,7 +85,7 @@ func (s *Store) pruneAnswers(now time.Time) (more bool, err error) {
 	return more && err == nil, err
 }
 
-// giveBack shortens the file by one chunk where more than a quarter of it, and more than 4 MiB, is free.
+// giveBack shrinks the file by one chunk if the free space exceeds both 4 MiB and a quarter of the file.
 func (s *Store) giveBack() (more bool, err error) {
 	var count [2]int64
 	for i, sql := range []string{"PRAGMA freelist_count", "PRAGMA page_count"} {

@@ -27,7 +27,8 @@ func (c readConnector) Connect(context.Context) (driver.Conn, error) {
 
 func (c readConnector) Driver() driver.Driver { return &sqlite3.SQLiteDriver{} }
 
-// reads are the prepared statements. Each is a whole read transaction: it sees one state and ends with its rows.
+// reads holds the prepared statements. Each runs as its own read transaction, which sees one state and ends after the
+// last row.
 type reads struct{ head, snapshot, keys, changes, rows, rollups *sql.Stmt }
 
 func (r *reads) prepare(ctx context.Context, db *sql.DB) error {
@@ -41,16 +42,19 @@ func (r *reads) prepare(ctx context.Context, db *sql.DB) error {
 		{&r.snapshot, row + "s.id > ? ORDER BY s.id LIMIT ?"},
 		{&r.rows, row + "s.deleted = 0 AND s.id IN (SELECT value FROM json_each(?))"},
 		{&r.keys, "SELECT id, rev, hash, body FROM keys ORDER BY id"},
-		// The control row stands beside every change, so that both are of one state; it is there also without changes.
-		// With a bare parameter as its LIMIT, SQLite would compile the statement again for every poll.
+		// The control row is joined to every change, so both come from one state. It is returned even without changes.
+		// With a bare parameter as its LIMIT, SQLite would recompile the statement for every poll.
 		{&r.changes, `SELECT c.epoch, c.last_xid, c.pruned_xid, c.pruned_id,
-			ch.xid, ch.id, ch.epoch, ch.kind, ch.rev, ch.at, ch.subject, ch.length, ch.updated_at, ch.queue_rev, ch.hash, ch.body, ch.learned_s, ch.notes
+			ch.xid, ch.id, ch.epoch, ch.kind, ch.rev, ch.at, ch.subject,
+			ch.length, ch.updated_at, ch.queue_rev, ch.hash, ch.body, ch.learned_s, ch.notes
 			FROM control c LEFT JOIN (SELECT * FROM changes WHERE (xid, id) > (?, ?) ORDER BY xid, id LIMIT ? + 0) ch
 			ORDER BY ch.xid, ch.id`},
 		{&r.rollups, `WITH s(no) AS (SELECT no FROM stores WHERE id = ?)
-			SELECT hour, samples, sum, sumsq, min, max FROM rollups WHERE store = (SELECT no FROM s) AND hour >= ?2 AND hour < ?3
+			SELECT hour, samples, sum, sumsq, min, max FROM rollups
+			WHERE store = (SELECT no FROM s) AND hour >= ?2 AND hour < ?3
 			UNION ALL
-			SELECT hour, samples, sum, sumsq, min, max FROM queues WHERE store = (SELECT no FROM s) AND hour >= ?2 AND hour < ?3 AND samples > 0
+			SELECT hour, samples, sum, sumsq, min, max FROM queues
+			WHERE store = (SELECT no FROM s) AND hour >= ?2 AND hour < ?3 AND samples > 0
 			ORDER BY hour`},
 	} {
 		st, err := db.PrepareContext(ctx, p.sql)
@@ -62,8 +66,8 @@ func (r *reads) prepare(ctx context.Context, db *sql.DB) error {
 	return nil
 }
 
-// query runs a prepared statement and calls each once a row; the row is valid until it returns. Columns are taken as the
-// driver gives them, for conversions by database/sql go through text.
+// query runs a prepared statement and calls each for every row. The row is valid only during that call. Columns keep
+// the driver's types, because database/sql converts through text.
 func (s *Store) query(ctx context.Context, doing string, st *sql.Stmt, args []any, each func(row []any) error) error {
 	if s.closed.Load() {
 		return fmt.Errorf("%s: %w", doing, replication.ErrClosed)
@@ -98,7 +102,7 @@ func scanAll(rows *sql.Rows, each func(row []any) error) error {
 	return nil
 }
 
-// Head implements replication.Source. Transactions commit one after the other, so nothing is ever visible out of turn.
+// Head implements replication.Source. Transactions commit one at a time, so they always become visible in order.
 func (s *Store) Head(ctx context.Context) (replication.Head, error) {
 	var epoch, last int64
 	err := s.query(ctx, "read the control row", s.read.head, nil, func(row []any) error {
@@ -172,7 +176,7 @@ func scanRow(row []any) (r replication.Row, err error) {
 		return r, fmt.Errorf("store %s: its queue: %w", id, err)
 	}
 	r.QueueRev = uint64(qrev)
-	if row[5] == nil { // gone with the store
+	if row[5] == nil { // deleted with the store
 		return r, nil
 	}
 	var flow shortline.Flow
@@ -283,7 +287,8 @@ func (s *Store) Changes(ctx context.Context, after replication.Cursor, limit int
 	return page, nil
 }
 
-// scanChange reads xid, id, epoch, kind, rev, at, subject, length, updated_at, queue_rev, hash, body, learned_s and notes.
+// scanChange reads xid, id, epoch, kind, rev, at, subject, length, updated_at, queue_rev, hash, body, learned_s and
+// notes.
 func scanChange(row []any) (ch shortline.Change, err error) {
 	var xid, id, epoch, kind, rev, at int64
 	if err := ints(row, &xid, &id, &epoch, &kind, &rev, &at); err != nil {
@@ -306,7 +311,7 @@ func scanChange(row []any) (ch shortline.Change, err error) {
 		ch.Queue = &shortline.Queue{Length: int(n), UpdatedAt: time.UnixMilli(observed).UTC(), Rev: ch.Rev}
 		ch.Queue.LearnedS, _ = row[12].(float64)
 		if ch.Rev == 0 {
-			ch.Queue = &shortline.Queue{} // nothing but notes
+			ch.Queue = &shortline.Queue{} // the change has only notes
 		}
 		if ch.Notes, err = decodeNotes(row[13]); err != nil {
 			return ch, fmt.Errorf("store %s: %w", subject, err)
@@ -335,7 +340,7 @@ func scanChange(row []any) (ch shortline.Change, err error) {
 	return ch, nil
 }
 
-// Rollups implements replication.Store. A deleted store keeps its hours.
+// Rollups implements replication.Store. A deleted store keeps its rollups.
 func (s *Store) Rollups(ctx context.Context, id shortline.StoreID, from, to time.Time) ([]replication.Rollup, error) {
 	var out []replication.Rollup
 	err := s.query(ctx, "read rollups", s.read.rollups, []any{string(id), ceilHour(from), ceilHour(to)},
@@ -345,8 +350,8 @@ func (s *Store) Rollups(ctx context.Context, id shortline.StoreID, from, to time
 			if err := ints(row, &hour, &samples, &u.Sum, &u.SumSq, &lo, &hi); err != nil {
 				return fmt.Errorf("store %s: %w", id, err)
 			}
-			u.Hour, u.Samples, u.Min, u.Max = time.UnixMilli(hour*millisecondsPerHour).UTC(), int(samples),
-				int(lo), int(hi)
+			u.Hour, u.Samples, u.Min, u.Max =
+				time.UnixMilli(hour*millisecondsPerHour).UTC(), int(samples), int(lo), int(hi)
 			out = append(out, u)
 			return nil
 		})

@@ -18,10 +18,11 @@ import (
 // applicationID marks the file as ours ("shln"), for us and for file(1).
 const applicationID = 0x73686c6e
 
-// migrations bring a file from version i to i+1. They are never changed once released; add to the end.
+// migrations bring a file from version i to i+1. Never change a released one. Append a new one instead.
 //
-// Times are milliseconds since 1970 UTC, hours are hours since 1970 UTC. Other tables speak of a store by its number, no,
-// which is smaller than its id and lives as long as its row: for good, as a tombstone in the end.
+// Times are milliseconds since 1970 UTC, and hours are hours since 1970 UTC. Other tables refer to a store by its
+// number (the column no), which is shorter than its id. The number is permanent, because a deleted store's row stays as
+// a tombstone.
 var migrations = []string{`
 CREATE TABLE control (
 	one        INTEGER PRIMARY KEY CHECK (one = 1),
@@ -108,14 +109,14 @@ CREATE TABLE lines (
 ALTER TABLE changes ADD COLUMN notes TEXT; -- NULL: nothing new
 `}
 
-// inspect tells the schema version of the file, 0 where it is yet to be made, without changing anything. What it refuses
-// it names with the remedy.
+// inspect returns the file's schema version, or 0 if the file has yet to be created. It changes nothing. If it refuses
+// the file, the error names the remedy.
 func inspect(path string) (version int, err error) {
 	dir := filepath.Dir(path)
 	info, err := os.Stat(path)
 	switch {
 	case errors.Is(err, fs.ErrNotExist) || err == nil && info.Mode().IsRegular() && info.Size() == 0:
-		// SQLite would throw away a log without its file.
+		// SQLite would discard a WAL whose database file is missing.
 		if log, err := os.Stat(path + "-wal"); err == nil && log.Size() > 0 {
 			return 0, fmt.Errorf("%s is missing or empty, but its log %s-wal is there: put the file back beside its "+
 				"log, or move the log away to start anew; nothing was changed", path, dbName)
@@ -134,7 +135,7 @@ func inspect(path string) (version int, err error) {
 	case err != nil:
 		return 0, err
 	case app == 0 && version == 0 && tables == 0:
-		return 0, nil // a start that was cut off before the first table
+		return 0, nil // a start was interrupted before it created a table
 	case app != applicationID || version < 1:
 		return 0,
 			fmt.Errorf("%s is a database of another program: move it away or pass another --data; nothing was changed",
@@ -164,11 +165,12 @@ func checkMagic(path string) error {
 	return nil
 }
 
-// identify reads the file's marks through a connection that cannot write, so that the log counts but is not folded in.
+// identify reads the file's application id, schema version and table count. Its connection is read-only, so it sees the
+// WAL but does not checkpoint it.
 func identify(path string) (app, version, tables int, err error) {
 	mode := "ro"
 	if log, err := os.Stat(path + "-journal"); err == nil && log.Size() > 0 {
-		mode = "rw" // the very first start was cut off; its journal must be rolled back before anything can be read
+		mode = "rw" // the first start was interrupted, and its journal must be rolled back before any read
 	}
 	conn, err := openConn(path, url.Values{"mode": {mode}})
 	if err != nil {
@@ -193,12 +195,13 @@ func identify(path string) (app, version, tables int, err error) {
 		*q.to = int(n)
 	}
 	if app == applicationID && version <= len(migrations) {
-		_, err = w.value("SELECT epoch FROM control") // damage is best found while nothing can be written
+		_, err = w.value("SELECT epoch FROM control") // find damage while nothing can be written
 	}
 	return app, version, tables, errors.Join(err, w.close())
 }
 
-// migrate brings the file from version to the newest, one transaction a step, so that a step that fails changes nothing.
+// migrate upgrades the file from version to the newest schema. Each step is one transaction, so a failed step changes
+// nothing.
 func (w *writer) migrate(version int, now time.Time) error {
 	for ; version < len(migrations); version++ {
 		err := w.transact(func() error {
@@ -210,7 +213,7 @@ func (w *writer) migrate(version int, now time.Time) error {
 					return err
 				}
 			}
-			// Both are part of the transaction.
+			// Both pragmas are part of the transaction.
 			return w.exec(fmt.Sprintf("PRAGMA application_id=%d; PRAGMA user_version=%d", applicationID, version+1))
 		})
 		if err != nil {

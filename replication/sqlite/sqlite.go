@@ -1,13 +1,18 @@
-// Package sqlite keeps everything of one node in one SQLite file: the store for a town, a laptop or a demo, with nothing
-// to install.
+// Package sqlite keeps all data of one node in one SQLite file. It suits a town, a laptop or a demo, and needs no
+// installation.
 //
-// It promises the contract of package replication on a local disk: a Commit that returned is on the disk, also when power
-// fails right after it (WAL with an fsync for every commit); reads never wait for the writer; a folder is used by one
-// process at a time; and a file that it does not understand is refused and left as it is. It knows no HTTP and no other
-// region: there is one writer, transactions are numbered in the order in which they commit, and LSN is always 0.
+// It implements the contract of package replication on a local disk, and promises:
 //
-// Space: pruned changes leave free pages, which later changes fill. Where more than a quarter of the file is free after
-// Prune, it is given back to the file system, bit by bit. Rollups and the tombstones of deleted stores stay for good.
+//   - A successful Commit survives a power failure (WAL mode, with an fsync for every commit).
+//   - Reads never wait for the writer.
+//   - Only one process uses a folder at a time.
+//   - A file that the package does not understand is refused and left unchanged.
+//
+// It knows nothing of HTTP or other regions. There is one writer, transactions are numbered in commit order, and LSN is
+// always 0.
+//
+// Pruned changes leave free pages, which later changes reuse. If more than a quarter of the file is free, Prune returns
+// space to the file system in small steps. Rollups and the tombstones of deleted stores stay forever.
 package sqlite
 
 import (
@@ -29,30 +34,30 @@ import (
 
 // Config sets up a Store. Its zero value works.
 type Config struct {
-	// Dir is the data folder; it is made, for its owner only, where it is missing ("shortline-data").
+	// Dir is the data folder (default "shortline-data"). If it is missing, it is created for its owner only.
 	Dir string
-	// Log is told about changes of state (discarded).
+	// Log receives changes of state. By default they are discarded.
 	Log *slog.Logger
-	// Now is the clock that dates commits and ends the life of idempotency keys (time.Now).
+	// Now is the clock that dates commits and expires idempotency keys (default time.Now).
 	Now func() time.Time
 }
 
-// Sizes that were measured or reasoned once, and need no knob.
+// These sizes were measured or derived once, and need no setting.
 const (
 	dbName   = "shortline.db"
 	lockName = "lock"
 
 	// writerCacheKiB holds the inner pages of every index at a million stores, and the leaves that queues touch.
 	writerCacheKiB = 64 << 10
-	// readerCacheKiB is small, because the page cache of the operating system stands behind it.
+	// readerCacheKiB is small, because the operating system's page cache backs it.
 	readerCacheKiB = 8 << 10
-	// checkpointPages: at this many pages in the log a commit copies them to the file (8 MiB).
+	// checkpointPages is the WAL size in pages (8 MiB) at which a commit runs a checkpoint.
 	checkpointPages = 2048
-	// walLimit bounds the log on disk. It is passed only while a read goes on for very long.
+	// walLimit bounds the WAL on disk. The WAL exceeds it only during a very long read.
 	walLimit = 64 << 20
-	// pruneChunk is how many rows one transaction of Prune drops; commits wait for one of these at most.
+	// pruneChunk is how many rows one transaction of Prune deletes. A commit waits for at most one such transaction.
 	pruneChunk = 5000
-	// busyTimeout is how long to wait for a foreign program, such as the sqlite3 shell, that holds the file's lock.
+	// busyTimeout is how long to wait while another program, such as the sqlite3 shell, holds the file's lock.
 	busyTimeout = 5 * time.Second
 )
 
@@ -64,11 +69,11 @@ type Store struct {
 	lock *os.File
 
 	closed atomic.Bool
-	// turn holds the one token of whoever writes. It is a channel, so that waiting for it can end with a context; those
-	// who wait are served in the order in which they came.
+	// turn is the writer's lock. It is a channel, so that a context can cancel the wait. Waiters are served in order of
+	// arrival.
 	turn    chan struct{}
 	w       *writer // guarded by turn; nil after Close
-	walNext int64   // guarded by turn: the size of the log from which on it is cut by force
+	walNext int64   // guarded by turn; a WAL above this size is truncated
 
 	readers *sql.DB
 	read    reads
@@ -76,8 +81,8 @@ type Store struct {
 
 var _ replication.Store = (*Store)(nil)
 
-// Open opens the data folder, making or migrating what is missing in it, and locks it against other processes until Close.
-// An error names the remedy; unless it speaks of a migration, nothing in the folder was changed.
+// Open opens the data folder, creates or migrates its contents, and locks out other processes until Close. An error
+// names the remedy. The folder is then unchanged, unless the error mentions a migration.
 func Open(ctx context.Context, cfg Config) (*Store, error) {
 	cfg.Dir = cmp.Or(cfg.Dir, "shortline-data")
 	cfg.Log = cmp.Or(cfg.Log, slog.New(slog.DiscardHandler))
@@ -106,7 +111,7 @@ func (s *Store) open(ctx context.Context) error {
 		return s.explain("open "+path, err)
 	}
 	if err != nil {
-		return err // it names the file itself
+		return err // the error already names the file
 	}
 	if s.w, err = openWriter(path); err != nil {
 		return s.explain("open "+path, err)
@@ -130,7 +135,7 @@ func (s *Store) open(ctx context.Context) error {
 	return nil
 }
 
-// Close waits for what is under way, folds the log into the file and gives the folder free. It may be called twice.
+// Close waits for running operations, checkpoints the WAL and unlocks the folder. It may be called twice.
 func (s *Store) Close() error {
 	if s.closed.Swap(true) {
 		return nil
@@ -143,7 +148,7 @@ func (s *Store) Close() error {
 	return s.release()
 }
 
-// release closes whatever is open, in the order in which the last connection is the writer's, which then empties the log.
+// release closes whatever is open. The writer's connection closes last, and so empties the WAL.
 func (s *Store) release() error {
 	var errs []error
 	if s.readers != nil {
@@ -160,7 +165,7 @@ func (s *Store) release() error {
 	return nil
 }
 
-// acquire takes the writer's turn; release it with <-s.turn. The error is ctx's or ErrClosed, and then nothing is held.
+// acquire takes the writer's lock. Release it with <-s.turn. After an error (ctx's or ErrClosed), the lock is not held.
 func (s *Store) acquire(ctx context.Context) error {
 	select {
 	case s.turn <- struct{}{}:
@@ -178,8 +183,8 @@ func (s *Store) acquire(ctx context.Context) error {
 	return nil
 }
 
-// boundLog cuts the log where it has grown past its limit because reads never left a gap for that. It waits for them a
-// tenth of a second at most; where that is not enough it is tried again after as much growth.
+// boundLog truncates the WAL if continuous reads have let it grow past its limit. It waits at most 100 ms for the
+// readers. If that is not enough, it retries when the WAL has grown by another walLimit.
 func (s *Store) boundLog() {
 	info, err := os.Stat(filepath.Join(s.dir, dbName+"-wal"))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {

@@ -14,8 +14,8 @@ import (
 	sqlite3 "github.com/mattn/go-sqlite3"
 )
 
-// writer is the one connection that writes. It speaks to the driver directly, because at 500 updates a commit the
-// pooling and conversions of database/sql cost as much as SQLite itself. It is used by one goroutine at a time.
+// writer is the only connection that writes. One goroutine uses it at a time. It calls the driver directly: at 500
+// updates a commit, the pooling and conversions of database/sql cost as much as SQLite itself.
 type writer struct {
 	conn  *sqlite3.SQLiteConn
 	stmts map[string]stmt
@@ -59,7 +59,7 @@ func openWriter(path string) (*writer, error) {
 	return w, nil
 }
 
-// configure sets what a connection is to be, and reads back what durability rests on.
+// configure sets the connection's pragmas, and verifies those that durability depends on.
 func (w *writer) configure() error {
 	for _, p := range []string{
 		"auto_vacuum=INCREMENTAL", // takes effect in a new file only
@@ -67,7 +67,7 @@ func (w *writer) configure() error {
 		fmt.Sprintf("wal_autocheckpoint=%d", checkpointPages),
 		fmt.Sprintf("journal_size_limit=%d", walLimit),
 		"temp_store=MEMORY",
-		"fullfsync=ON", "checkpoint_fullfsync=ON", // or macOS leaves what was synced in the disk's own memory; elsewhere they do nothing
+		"fullfsync=ON", "checkpoint_fullfsync=ON", // only macOS needs these, to flush the disk's cache
 		"trusted_schema=OFF",
 	} {
 		if err := w.exec("PRAGMA " + p); err != nil {
@@ -85,7 +85,7 @@ func (w *writer) configure() error {
 	if sync, err := w.value("PRAGMA synchronous"); err != nil || sync != int64(2) {
 		return errors.Join(fmt.Errorf("synchronous is %v and not FULL", sync), err)
 	}
-	// A file that may only be read would open all the same.
+	// A read-only file opens without an error, so try a write transaction.
 	return w.transact(func() error { return w.exec("PRAGMA user_version") })
 }
 
@@ -97,13 +97,13 @@ func (w *writer) close() error {
 	return errors.Join(append(errs, w.conn.Close())...)
 }
 
-// exec runs SQL that takes and gives nothing.
+// exec runs SQL without arguments or results.
 func (w *writer) exec(sql string) error {
 	_, err := w.conn.ExecContext(context.Background(), sql, nil)
 	return err
 }
 
-// value returns the first column of the first row, nil where there is none.
+// value returns the first column of the first row, or nil if there is no row.
 func (w *writer) value(sql string) (v driver.Value, err error) {
 	err = w.query(sql, nil, func(row []driver.Value) error {
 		if v == nil {
@@ -114,8 +114,8 @@ func (w *writer) value(sql string) (v driver.Value, err error) {
 	return v, err
 }
 
-// query runs the statement, which is prepared once, to its end. each may be nil; its row is valid until it returns.
-// There is no context in here: a statement that is interrupted rolls back what came before it.
+// query runs a statement to its end, and prepares it on first use. each may be nil, and its row is valid only during
+// the call. query takes no context, because an interrupted statement would roll back the transaction.
 func (w *writer) query(sql string, args []driver.NamedValue, each func(row []driver.Value) error) error {
 	st, ok := w.stmts[sql]
 	if !ok {
@@ -157,8 +157,8 @@ func eachRow(rows driver.Rows, each func([]driver.Value) error) error {
 	}
 }
 
-// bulk is a statement around a list of rows, "head VALUES (?,…),(?,…) tail". It is prepared for a few numbers of rows, so
-// that hundreds of rows take a handful of calls.
+// bulk is a statement for many rows: "head VALUES (?,…),(?,…) tail". It is prepared for a few row counts, so hundreds
+// of rows take only a few calls.
 type bulk struct {
 	head, tail string
 	cols       int
@@ -183,7 +183,7 @@ func (w *writer) bulk(b *preparedBulk, args []driver.NamedValue, each func(row [
 	return nil
 }
 
-// preparedBulk has the texts of a bulk for each of bulkSizes, made once.
+// preparedBulk holds the prebuilt SQL of a bulk for each of bulkSizes.
 type preparedBulk struct {
 	bulk
 	sqls [len(bulkSizes)]string
@@ -197,7 +197,7 @@ func newBulk(cols int, head, tail string) *preparedBulk {
 	return b
 }
 
-// add appends values to w.args, for query or bulk; take hands them over.
+// add appends values to w.args. take returns them for query or bulk.
 func (w *writer) add(values ...driver.Value) {
 	for _, v := range values {
 		w.args = append(w.args, driver.NamedValue{Value: v})
@@ -223,7 +223,7 @@ func (w *writer) transact(f func() error) error {
 		err = commitFailure(err)
 	}
 	w.args = w.args[:0]
-	// SQLite has rolled back by itself after the graver errors.
+	// After a severe error, SQLite has already rolled back.
 	if !w.conn.AutoCommit() {
 		if back := w.exec("ROLLBACK"); back != nil {
 			err = errors.Join(err, fmt.Errorf("roll back: %w", back))
@@ -232,7 +232,7 @@ func (w *writer) transact(f func() error) error {
 	return err
 }
 
-// truncateLog copies the whole log into the file and empties it, waiting for readers only briefly.
+// truncateLog checkpoints the whole WAL and empties it. It waits for readers only briefly.
 func (w *writer) truncateLog() error {
 	if err := w.busyTimeout(100 * time.Millisecond); err != nil {
 		return err
