@@ -19,25 +19,25 @@ import (
 	"github.com/shortline/shortline/replication"
 )
 
-// Catalog is what a node serves from: every store's place, what filters need to know of it, its live queue, and the API
-// keys, all in memory. The feed writes it, one goroutine; any number of readers read it without waiting for the writer.
+// Catalog is the memory that a node serves from. It holds the API keys, and each store's location, filter attributes
+// and live queue. The feed writes it from one goroutine. Any number of readers read it without waiting for the writer.
 // It is empty and not ready until the feed installs the first snapshot.
 type Catalog struct {
-	// Now is the clock that changes are dated by (time.Now).
+	// Now is the clock for dating changes (default time.Now).
 	Now func() time.Time
 
 	current atomic.Pointer[state]
-	live    atomic.Pointer[liveHub] // is told of every change that was applied to the state in service; nil: nobody is
+	live    atomic.Pointer[liveHub] // notified of each change to the state in service; may be nil
 }
 
-// Begin makes an empty state beside the one in service; part of replication.Target.
+// Begin creates an empty state beside the one in service. It implements replication.Target.
 func (c *Catalog) Begin() replication.View {
 	s := newState()
 	s.catalog = c
 	return s
 }
 
-// Install puts a state that Begin made in service; part of replication.Target.
+// Install puts a state from Begin into service. It implements replication.Target.
 func (c *Catalog) Install(v replication.View) {
 	st, now := v.(*state), c.Now
 	if now == nil {
@@ -50,32 +50,33 @@ func (c *Catalog) Install(v replication.View) {
 	}
 }
 
-// state is one generation of the catalog; a full resync makes another.
+// state is one generation of the catalog. A full resync creates a new one.
 //
-// A store has a slot for as long as the state lives, found by its geo.Ref. The slot of a deleted store stays behind as a
-// tombstone that remembers the revs, so that an older change arriving later does not bring the store back.
+// A store keeps its slot as long as the state lives. Its geo.Ref identifies the slot. The slot of a deleted store stays
+// as a tombstone with the revs, so that a late, older change does not bring the store back.
 type state struct {
 	index  *geo.Index
 	pages  atomic.Pointer[[]*page] // grows by copying the directory; pages never move
 	shards [64]shard
 	keys   sync.Map // shortline.KeyID -> *shortline.Key; see catalog_keys.go
 
-	// watched is since when changes are noted in the records, in milliseconds since 1970; set before the state is in service.
+	// watched is when the records began to carry change times, in Unix milliseconds. It is set before the state goes
+	// into service.
 	watched int64
 	details detailBlocks
-	stores  atomic.Int64               // that exist
-	queues  atomic.Int64               // of those, that have reported
+	stores  atomic.Int64               // stores that exist
+	queues  atomic.Int64               // existing stores that have reported
 	words   atomic.Pointer[storeWords] // nil until the first text search
 	extras  extrasCache
 
 	// The rest belongs to the writer.
 	catalog   *Catalog
-	changed   liveChanges // by the call of Apply under way
-	used      int         // slots given out
+	changed   liveChanges // changes made by the current Apply call
+	used      int         // slots allocated
 	arranged  bool
 	attrs     map[string]*attrs
 	schedules map[string]*schedule
-	hours     map[string]*shortline.Hours // of schedules, nil: cannot be read
+	hours     map[string]*shortline.Hours // parsed hours of schedules; nil if unreadable
 }
 
 const pageSize = 1024
@@ -85,13 +86,13 @@ type page [pageSize]slot
 // slot is one store. record is never nil once the slot can be found.
 type slot struct {
 	record   atomic.Pointer[record]
-	details  atomic.Uint64         // the place of encoded details, or 0; see details_blocks.go
+	details  atomic.Uint64         // location of the encoded details, or 0; see details_blocks.go
 	queue    atomic.Uint64         // a packedQueue
-	queueRev uint64                // the writer's
+	queueRev uint64                // used by the writer only
 	habit    [4]atomic.Uint64      // an insight.Habit
-	notes    atomic.Pointer[notes] // nil for most
-	learned  atomic.Uint32         // hundredths of a second that serving one person takes, as its reports tell; 0: not known
-	asked    atomic.Uint32         // 1 if the details were asked for since the details cache last looked
+	notes    atomic.Pointer[notes] // nil for most stores
+	learned  atomic.Uint32         // service time per person from reports, in 1/100 s; 0 if unknown
+	asked    atomic.Uint32         // 1 if the details were requested since the cache last checked
 }
 
 // record is immutable; a change of the store replaces it.
@@ -99,28 +100,28 @@ type record struct {
 	id       shortline.StoreID
 	lat, lng float64
 	rev      uint64
-	attrs    *attrs   // nil: no such store (a tombstone, or not heard of yet)
-	cell     geo.Cell // of arrangeRes, that the store is in; 0 until the state is arranged
-	changed  int64    // when it was committed, in milliseconds since 1970; 0: before the state was watched
+	attrs    *attrs   // nil if the store is deleted or has not arrived yet
+	cell     geo.Cell // the store's cell at arrangeRes; 0 until the state is arranged
+	changed  int64    // commit time in Unix milliseconds; 0 if before state.watched
 }
 
-// attrs is what filters and waits need to know of a store; stores that are alike share one.
+// attrs holds the store attributes that filters and waits need. Stores with equal attributes share one.
 type attrs struct {
 	brand    string // in lower case
 	tags     []string
 	serviceS float64
 	schedule *schedule      // nil: not known
-	loc      *time.Location // the store's clock, that of its place where it gave none; nil: not known
+	loc      *time.Location // the store's time zone, or else that of its location; nil if unknown
 }
 
-// notes are what is known of few stores' lines.
+// notes holds facts about a line that only few stores have.
 type notes struct {
 	closedAt, closedUntil time.Time // as in shortline.LineNotes
-	waitS                 uint32    // the wait that was reported instead of a length, of the queue that the slot has
+	waitS                 uint32    // the wait reported instead of a length, for the slot's current queue
 }
 
-// packedQueue is a live queue in one word, so that readers see length and time together without a lock: the length in the
-// upper 20 bits, milliseconds since 1970 in the lower 44; 0 stands for a store that has never reported.
+// packedQueue is a live queue in one word, so that readers see length and time together without a lock. The upper 20
+// bits hold the length and the lower 44 hold Unix milliseconds. 0 means that the store has never reported.
 type packedQueue uint64
 
 const queueTimeBits = 44
@@ -130,15 +131,15 @@ func packQueue(q *shortline.Queue) packedQueue {
 	return packedQueue(uint64(q.Length)<<queueTimeBits | uint64(ms))
 }
 
-// liveQueue is a live queue with what is learned of its pace.
+// liveQueue is a live queue with its learned service time.
 type liveQueue struct {
 	packedQueue
 	learned uint32 // as in the slot
-	waitS   uint32 // as in its notes
+	waitS   uint32 // as in the slot's notes
 }
 
-// live reads the queue. What is learned changes by a hair with each report, and is read after the rest: it may be that of the
-// next report, which is about to be seen.
+// live reads the queue. It reads the learned service time afterwards, so that may already belong to the next report.
+// Each report changes it only slightly.
 func (sl *slot) live() liveQueue {
 	q := liveQueue{packedQueue: packedQueue(sl.queue.Load()), learned: sl.learned.Load()}
 	if n := sl.notes.Load(); n != nil {
@@ -147,7 +148,8 @@ func (sl *slot) live() liveQueue {
 	return q
 }
 
-// serviceS is the mean seconds to serve one person at a store: its own, else what is learned, else the default.
+// serviceS returns the mean seconds to serve one person: the store's own setting, else the learned value, else the
+// default.
 func (q liveQueue) serviceS(a *attrs) float64 {
 	switch {
 	case a.serviceS > 0:
@@ -158,12 +160,12 @@ func (q liveQueue) serviceS(a *attrs) float64 {
 	return shortline.DefaultServiceS
 }
 
-// learns tells whether serviceS is what is learned.
+// learns reports whether serviceS returns the learned value.
 func (q liveQueue) learns(a *attrs) bool { return a.serviceS == 0 && q.learned > 0 }
 
 func (q liveQueue) learnedS() float64 { return float64(q.learned) / 100 }
 
-// known tells whether there is a report that was not taken back.
+// known reports whether there is a report that was not withdrawn.
 func (q packedQueue) known() bool          { return q != 0 && q.length() != shortline.Withdrawn }
 func (q packedQueue) length() int          { return int(q >> queueTimeBits) }
 func (q packedQueue) unixMilli() int64     { return int64(q & (1<<queueTimeBits - 1)) }
@@ -201,7 +203,7 @@ func (s *state) find(id shortline.StoreID) (*slot, *record, bool) {
 	return sl, rec, rec.attrs != nil
 }
 
-// shardOf returns the part that an id belongs to, and its hash there.
+// shardOf returns the shard of an id and the id's hash within it.
 func (s *state) shardOf(id shortline.StoreID) (*shard, uint32) {
 	hash := maphash.String(idSeed, string(id))
 	return &s.shards[hash%uint64(len(s.shards))], uint32(hash >> 32)
@@ -214,7 +216,7 @@ func (s *state) lookup(id shortline.StoreID) (geo.Ref, bool) {
 	return sh.refs.find(hash, func(ref geo.Ref) bool { return s.record(ref).id == id })
 }
 
-// Load takes rows of a snapshot; part of replication.View.
+// Load adds rows of a snapshot. It implements replication.View.
 func (s *state) Load(rows []replication.Row) {
 	for i := range rows {
 		row := &rows[i]
@@ -235,7 +237,7 @@ func (s *state) Load(rows []replication.Row) {
 	}
 }
 
-// Built indexes all that was loaded; part of replication.View.
+// Built indexes the loaded rows. It implements replication.View.
 func (s *state) Built() {
 	s.arrange()
 	err := s.index.Build(func(yield func(geo.Ref, geo.Point) bool) {
@@ -245,14 +247,14 @@ func (s *state) Built() {
 			}
 		}
 	})
-	if err != nil { // putRecord lets no other points in
+	if err != nil { // putRecord accepts only valid points
 		panic(fmt.Sprintf("edge: index a snapshot: %v", err))
 	}
 }
 
-// arrange gives the slots new places, in the order of the cells that the stores are in, and puts their records and ids side
-// by side in the same order: stores that are found together are then fetched together. Snapshots come in the order of ids,
-// which has stores of one town all over the memory. It is called before the state is in service.
+// arrange sorts the slots by their stores' cells and lays out records and ids in the same order. Stores that are found
+// together are then close in memory. A snapshot comes in id order, which scatters the stores of a town. arrange runs
+// before the state goes into service.
 func (s *state) arrange() {
 	type placed struct {
 		cell geo.Cell
@@ -276,10 +278,11 @@ func (s *state) arrange() {
 		return cmp.Or(cmp.Compare(a.cell, b.cell), cmp.Compare(a.ref, b.ref))
 	})
 
-	// One piece of memory for all things of a kind: what lies alone between what the snapshot left behind would keep a whole
-	// page of memory from being given back, and full huge pages stay huge.
+	// Use one allocation for each kind of object. A lone object among the snapshot's garbage would keep a whole memory
+	// page from being released. Also, full huge pages stay huge.
 	slots, records := make([]page, (len(order)+pageSize-1)/pageSize), make([]record, len(order))
-	pages, ids, attrs := make([]*page, len(slots)), s.idsOf(len(order), func(i int) geo.Ref { return order[i].ref }),
+	pages, ids, attrs := make([]*page, len(slots)),
+		s.idsOf(len(order), func(i int) geo.Ref { return order[i].ref }),
 		s.gatherAttrs()
 	for i := range pages {
 		pages[i] = &slots[i]
@@ -315,7 +318,7 @@ func (s *state) arrange() {
 	s.arranged = true
 }
 
-// idsOf is the ids of n slots, one after the other.
+// idsOf returns the ids of n slots, concatenated.
 func (s *state) idsOf(n int, ref func(int) geo.Ref) shortline.StoreID {
 	size := 0
 	for i := range n {
@@ -329,7 +332,8 @@ func (s *state) idsOf(n int, ref func(int) geo.Ref) shortline.StoreID {
 	return shortline.StoreID(all.String())
 }
 
-// gatherAttrs moves all attrs together, with their texts, and tells where each one went; nil went nowhere.
+// gatherAttrs moves all attrs and their strings into contiguous memory. It returns a map from old to new pointers, in
+// which nil yields nil.
 func (s *state) gatherAttrs() map[*attrs]*attrs {
 	size, tags := 0, 0
 	for key, a := range s.attrs {
@@ -362,16 +366,17 @@ func (s *state) gatherAttrs() map[*attrs]*attrs {
 	return moved
 }
 
-// arrangeRes is a resolution whose cells are some blocks of a town.
+// arrangeRes is the resolution at which a cell covers a few city blocks.
 const arrangeRes = 9
 
-// Apply takes changes of the feed, the newest rev of each row wins; part of replication.View. Searches see the stores of
-// one call appear and move all at once; records and queues are new a moment before, so a search may meet a store that is
-// gone by now.
+// Apply applies changes from the feed. The newest rev of each row wins. It implements replication.View.
+//
+// Searches see all stores of one call appear and move atomically. Records and queues change a moment earlier, so a
+// search may find a store that is already deleted.
 func (s *state) Apply(changes []shortline.Change) {
 	hub := s.watcher()
 	if hub != nil {
-		defer func() { // when all of it can be seen
+		defer func() { // notify once all changes are visible
 			hub.changed(&s.changed)
 			s.changed.reset()
 		}()
@@ -394,7 +399,7 @@ func (s *state) Apply(changes []shortline.Change) {
 			s.putKey(*c.Key)
 		}
 	}
-	if len(places) == 0 { // the usual case: queues move all the time, stores hardly ever
+	if len(places) == 0 { // the usual case: queues change all the time, stores rarely
 		return
 	}
 	err := s.index.Update(func(tx *geo.Tx) error {
@@ -409,13 +414,13 @@ func (s *state) Apply(changes []shortline.Change) {
 		}
 		return nil
 	})
-	if err != nil { // putRecord lets no other points in
+	if err != nil { // putRecord accepts only valid points
 		panic(fmt.Sprintf("edge: index changes: %v", err))
 	}
 }
 
-// watcher is who is to be told of the changes that s applies; nil while s is not in service. Whether anybody follows a
-// store is looked at after the changes, not before: somebody may begin to meanwhile.
+// watcher returns the hub to notify of the changes that s applies, or nil while s is not in service. The hub looks for
+// subscribers after the changes, not before, because a client may subscribe in between.
 func (s *state) watcher() *liveHub {
 	if s.catalog == nil || s.catalog.current.Load() != s {
 		return nil
@@ -423,7 +428,7 @@ func (s *state) watcher() *liveHub {
 	return s.catalog.live.Load()
 }
 
-// before returns the slot that a change of a store is about, and the record that the change finds there.
+// before returns the slot that a store change affects, and its record before the change.
 func (s *state) before(c *shortline.Change) (*slot, *record) {
 	id := shortline.StoreID(c.Subject)
 	if c.Kind == shortline.StorePut {
@@ -433,7 +438,7 @@ func (s *state) before(c *shortline.Change) (*slot, *record) {
 	return sl, sl.record.Load()
 }
 
-// place applies a change of a store itself.
+// place applies a put or delete of a store.
 func (s *state) place(tx *geo.Tx, c *shortline.Change) error {
 	switch c.Kind {
 	case shortline.StorePut:
@@ -446,8 +451,8 @@ func (s *state) place(tx *geo.Tx, c *shortline.Change) error {
 		}
 	case shortline.StoreDeleted:
 		ref, sl := s.own(shortline.StoreID(c.Subject))
-		// The queue has a rev of its own: memory may know a newer store already and still hold the queue of the old one,
-		// or hold the queue of the store that came after.
+		// The queue has its own rev. Memory may already have a newer store and still hold the old store's queue. Or it
+		// may already hold the queue of the recreated store.
 		if c.Queue != nil {
 			s.buryQueue(sl, c.Queue.Rev)
 		}
@@ -458,7 +463,7 @@ func (s *state) place(tx *geo.Tx, c *shortline.Change) error {
 	return nil
 }
 
-// bury leaves a tombstone in place of the record, and tells whether that is news.
+// bury replaces the record with a tombstone if rev is newer, and reports whether it did.
 func (s *state) bury(sl *slot, rev uint64, changed int64) bool {
 	old := sl.record.Load()
 	if old.rev >= rev {
@@ -467,7 +472,7 @@ func (s *state) bury(sl *slot, rev uint64, changed int64) bool {
 	s.setRecord(sl, &record{id: old.id, rev: rev, changed: changed})
 	if old.attrs != nil {
 		s.stores.Add(-1)
-		if sl.queue.Load() != 0 { // that of the store that comes after
+		if sl.queue.Load() != 0 { // the queue of the recreated store
 			s.queues.Add(-1)
 		}
 	}
@@ -486,7 +491,7 @@ func (s *state) buryQueue(sl *slot, rev uint64) {
 	}
 }
 
-// own returns the slot of an id, a new one where it has none.
+// own returns the slot of an id and creates it if needed.
 func (s *state) own(id shortline.StoreID) (geo.Ref, *slot) {
 	if ref, ok := s.lookup(id); ok {
 		return ref, s.slot(ref)
@@ -499,7 +504,7 @@ func (s *state) own(id shortline.StoreID) (geo.Ref, *slot) {
 	ref := geo.Ref(s.used)
 	s.used++
 	sl := s.slot(ref)
-	id = shortline.StoreID(strings.Clone(string(id))) // not a part of the buffer it was read from
+	id = shortline.StoreID(strings.Clone(string(id))) // do not retain the read buffer
 	sl.record.Store(&record{id: id})
 	sh, hash := s.shardOf(id)
 	sh.mu.Lock()
@@ -508,7 +513,7 @@ func (s *state) own(id shortline.StoreID) (geo.Ref, *slot) {
 	return ref, sl
 }
 
-// putRecord tells whether the store is newer than what the slot holds, and a place on Earth.
+// putRecord records the store if it is newer than the slot's and has valid coordinates. It reports whether it did.
 func (s *state) putRecord(sl *slot, store *shortline.Store, rev uint64, changed int64) bool {
 	old := sl.record.Load()
 	if old.rev >= rev || !(geo.Point{Lat: store.Lat, Lng: store.Lng}).Valid() {
@@ -516,32 +521,32 @@ func (s *state) putRecord(sl *slot, store *shortline.Store, rev uint64, changed 
 	}
 	if old.attrs == nil {
 		s.stores.Add(1)
-		if sl.queue.Load() != 0 { // it came before its store
+		if sl.queue.Load() != 0 { // the queue arrived before its store
 			s.queues.Add(1)
 		}
 	}
 	rec := &record{id: old.id, lat: store.Lat, lng: store.Lng, rev: rev, attrs: s.internAttrs(store), changed: changed}
-	if s.arranged { // else arrange finds all cells at once
+	if s.arranged { // otherwise arrange computes all cells at once
 		rec.cell = geo.CellAt(geo.Point{Lat: store.Lat, Lng: store.Lng}, arrangeRes)
 	}
 	s.setRecord(sl, rec)
 	return true
 }
 
-// setRecord replaces a record. The details of the former one are of no more use.
+// setRecord replaces a record and drops the stale details.
 func (s *state) setRecord(sl *slot, rec *record) {
 	sl.record.Store(rec)
 	sl.details.Store(0)
 }
 
-// setQueue tells whether the queue is newer than what the slot holds.
+// setQueue stores the queue if it is newer than the slot's, and reports whether it did.
 func (s *state) setQueue(sl *slot, q *shortline.Queue) bool {
 	if q.Rev <= sl.queueRev {
 		return false
 	}
 	sl.queueRev = q.Rev
 	sl.learned.Store(uint32(math.Round(q.LearnedS * 100)))
-	if n := sl.notes.Load(); n != nil && n.waitS != 0 { // that was the report before
+	if n := sl.notes.Load(); n != nil && n.waitS != 0 { // that wait belongs to the previous report
 		sl.putNotes(notes{closedAt: n.closedAt, closedUntil: n.closedUntil})
 	}
 	if sl.queue.Swap(uint64(packQueue(q))) == 0 && sl.record.Load().attrs != nil {
@@ -550,10 +555,10 @@ func (s *state) setQueue(sl *slot, q *shortline.Queue) bool {
 	return true
 }
 
-// cacheRes is the resolution of the cells by which details are kept together in a cache: a town, more or less.
+// cacheRes is the resolution of the cells by which a cache groups details. A cell is roughly a town.
 const cacheRes = 6
 
-// CellOf tells the cell of a store, for caches that keep neighbours together; false where there is no such store.
+// CellOf returns the cell of a store, for caches that group neighbours. It returns false for an unknown store.
 func (c *Catalog) CellOf(id shortline.StoreID) (geo.Cell, bool) {
 	if st := c.current.Load(); st != nil {
 		if _, rec, ok := st.find(id); ok {
@@ -563,7 +568,7 @@ func (c *Catalog) CellOf(id shortline.StoreID) (geo.Cell, bool) {
 	return 0, false
 }
 
-// Rev tells the rev of a store; false where there is none.
+// Rev returns the rev of a store, or false if there is no such store.
 func (c *Catalog) Rev(id shortline.StoreID) (uint64, bool) {
 	if st := c.current.Load(); st != nil {
 		if _, rec, ok := st.find(id); ok {

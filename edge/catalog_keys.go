@@ -14,7 +14,7 @@ func (s *state) key(id shortline.KeyID) *shortline.Key {
 	return key
 }
 
-// LoadKeys takes the API keys; part of replication.View.
+// LoadKeys adds the API keys. It implements replication.View.
 func (s *state) LoadKeys(keys []shortline.Key) {
 	for _, key := range keys {
 		s.putKey(key)

@@ -8,7 +8,7 @@ import (
 	"github.com/shortline/shortline"
 )
 
-// loadAndUseKeys loads n keys as a snapshot does, and changes each as a note of its use does.
+// loadAndUseKeys loads n keys like a snapshot, then changes each as if its use were recorded.
 func loadAndUseKeys(n int) {
 	s := newState()
 	for i := range n {

@@ -25,7 +25,8 @@ func storePut(s *shortline.Store, rev uint64) shortline.Change {
 	return shortline.Change{Kind: shortline.StorePut, Subject: string(s.ID), Rev: rev, Store: s}
 }
 
-// storeDeleted makes the change of a delete; queueRev is that of the queue's tombstone, 0 for a store that had none.
+// storeDeleted returns the change for a delete. queueRev is the rev of the queue's tombstone, or 0 if the store had no
+// queue.
 func storeDeleted(id shortline.StoreID, rev, queueRev uint64) shortline.Change {
 	c := shortline.Change{Kind: shortline.StoreDeleted, Subject: string(id), Rev: rev}
 	if queueRev > 0 {
@@ -47,7 +48,7 @@ func keyPut(id shortline.KeyID, rev uint64, name string) shortline.Change {
 	}
 }
 
-// loaded makes a state as a snapshot of these rows leaves it.
+// loaded returns the state after a snapshot of these rows.
 func loaded(rows ...replication.Row) *state {
 	s := newState()
 	s.Load(rows)
@@ -178,7 +179,7 @@ func checkCounters(t *testing.T, s *state) {
 	}
 }
 
-// catalogModel is what a database knows: a map, changed one operation at a time, and the changes it told of.
+// catalogModel models a database: a map that changes one operation at a time, and the changes that it emitted.
 type catalogModel struct {
 	stores  map[shortline.StoreID]*modelStore
 	changes []shortline.Change
@@ -232,8 +233,8 @@ func (m *catalogModel) rows() (rows []replication.Row) {
 	return rows
 }
 
-// TestCatalogAgainstModel applies random histories, in any order, with repetitions, in pages of any size, over an empty
-// state or over the snapshot of the beginning: by rev alone it must end with what the model has.
+// TestCatalogAgainstModel applies random histories to an empty state or to an initial snapshot. Changes come in any
+// order, with duplicates, in pages of any size. Revs alone must bring the catalog to the model's state.
 func TestCatalogAgainstModel(t *testing.T) {
 	for seed := range uint64(300) {
 		rng := rand.New(rand.NewPCG(seed, 11))
@@ -244,7 +245,7 @@ func TestCatalogAgainstModel(t *testing.T) {
 				m.step(rng)
 			}
 			s.Load(m.rows())
-			m.changes = nil // those before the snapshot are not told again
+			m.changes = nil // changes before the snapshot are not replayed
 		}
 		s.Built()
 		for range rng.IntN(200) {
@@ -288,7 +289,7 @@ func TestPackedQueue(t *testing.T) {
 		check(length, 1, 1)
 		check(length, catalogEpoch.UnixMilli(), catalogEpoch.UnixMilli())
 		check(length, lastMilli, lastMilli)
-		// Out of range, it is as near as can be, and the length is right.
+		// A time out of range is clamped, and the length stays correct.
 		check(length, 0, 1)
 		check(length, -5, 1)
 		check(length, lastMilli+1, lastMilli)
@@ -306,8 +307,8 @@ func TestPackedQueue(t *testing.T) {
 	}
 }
 
-// TestCatalogUnderReaders moves, removes and reports stores while readers search: every search finds a store that moves
-// exactly once, at one of its places, and a queue with the time it was seen at.
+// TestCatalogUnderReaders moves, removes and reports stores while readers search. Every search must find a moving store
+// exactly once, at one of its locations. Every queue must come with its own time.
 func TestCatalogUnderReaders(t *testing.T) {
 	rounds := 2000
 	if testing.Short() {
@@ -390,7 +391,7 @@ func TestCatalogUnderReaders(t *testing.T) {
 		} else {
 			s.Apply([]shortline.Change{storeDeleted("one", rev, 0), storeDeleted("other", rev, 0)})
 		}
-		if i%10 == 0 { // the pages grow under the readers too
+		if i%10 == 0 { // the pages also grow during reads
 			s.Apply([]shortline.Change{queueSet(shortline.StoreID(fmt.Sprintf("grown-%d", i)), 1, 1)})
 		}
 	}
@@ -498,7 +499,7 @@ func TestCatalogInstall(t *testing.T) {
 		t.Errorf("after the resync a is %+v, b %+v, and a search finds %v", a, b, got)
 	}
 	checkCounters(t, now)
-	// A reader that began before goes on with the old one.
+	// A reader that started earlier keeps using the old state.
 	if got := old.around(geo.Point{Lat: 1, Lng: 1}); !slices.Equal(got, []shortline.StoreID{"a", "b"}) ||
 		old.key("k") == nil {
 		t.Errorf("the old state has become %v", got)
@@ -561,7 +562,7 @@ func TestCatalogSchedule(t *testing.T) {
 	}
 }
 
-// The answer is remembered for a minute and no longer.
+// A cached result is correct across minute boundaries.
 func TestCatalogScheduleAcrossMinutes(t *testing.T) {
 	s := newState()
 	sc := s.internAttrs(&shortline.Store{Hours: "Mo-Su 09:00-17:00", Timezone: "America/New_York"}).schedule
@@ -589,7 +590,8 @@ func TestCatalogScheduleAcrossMinutes(t *testing.T) {
 		all.Go(func() {
 			rng := rand.New(rand.NewPCG(uint64(g), 3))
 			for range 20_000 {
-				now := day.Add(9*time.Hour - 3*time.Minute + time.Duration(rng.IntN(300))*time.Second) // around 09:00, an hour having been skipped
+				// This is around 09:00. The clocks have skipped an hour.
+				now := day.Add(9*time.Hour - 3*time.Minute + time.Duration(rng.IntN(300))*time.Second)
 				got, told, want := sc.stateAt(now) == shortline.Open, sc.opening(now).state == shortline.Open,
 					sc.hours.OpenAt(now.In(sc.loc))
 				if got != want || told != want {
@@ -602,11 +604,11 @@ func TestCatalogScheduleAcrossMinutes(t *testing.T) {
 	all.Wait()
 }
 
-// TestSnapshotTombstones: what a snapshot says is gone does not come back with an older change.
+// An older change does not bring back what a snapshot has deleted.
 func TestSnapshotTombstones(t *testing.T) {
 	s := loaded(
 		replication.Row{Store: shortline.Store{ID: "gone"}, Rev: 4, Deleted: true, QueueRev: 3},
-		replication.Row{Store: *catalogStore("here", 1, 1), Rev: 5, QueueRev: 3}, // it came back, and its queue did not
+		replication.Row{Store: *catalogStore("here", 1, 1), Rev: 5, QueueRev: 3}, // recreated, without its queue
 	)
 	s.Apply([]shortline.Change{storePut(catalogStore("gone", 1, 1), 3), queueSet("gone", 2, 9), queueSet("here", 2, 9)})
 	if got, want := s.see("gone"), (seen{Length: -1}); got != want {

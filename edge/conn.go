@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// lazyListener gives the server connections whose deadlines cost nothing as long as nobody waits.
+// lazyListener returns connections that set a deadline only when a call could block past it.
 type lazyListener struct{ net.Listener }
 
 func (l lazyListener) Accept() (net.Conn, error) {
@@ -21,13 +21,13 @@ func (l lazyListener) Accept() (net.Conn, error) {
 
 // lazyConn is a connection that moves a deadline only when it has to.
 //
-// net/http sets eight deadlines a request, nearly all of them to a later time than the one before, and each is a change of
-// a timer that is shared with the network poller. Here such a change is only noted. The deadline of the connection below may
-// be earlier than the one noted, never later: if it passes, the call that it stopped looks at the note, sets it, and goes
-// on. So a busy connection changes a timer once in half a minute.
+// net/http sets eight deadlines per request, nearly all later than the previous one. Each changes a timer that is
+// shared with the network poller. lazyConn only records such a change. The underlying deadline may be earlier than the
+// recorded one, but never later. If it expires, the interrupted call sets the recorded deadline and continues. So a
+// busy connection changes a timer once in half a minute.
 //
-// Deadlines hold as for any net.Conn. Once SetDeadline was called, as net/http does before it hands a connection to a
-// handler that hijacks it, every later change is made at once: from then on the handler may use the connection below.
+// Deadlines behave as on any net.Conn. After a call of SetDeadline, every change is applied at once. net/http makes
+// that call before a handler hijacks the connection, and the handler may then use the underlying connection.
 type lazyConn struct {
 	net.Conn
 	read, write lazyDeadline
@@ -36,13 +36,13 @@ type lazyConn struct {
 // lazyDeadline is the deadline of one direction.
 type lazyDeadline struct {
 	mu     sync.Mutex
-	noted  time.Time // what was asked for; zero: none. Guarded by mu, as is what follows
-	set    time.Time // what the connection below has
-	active int       // calls that may wait below
-	direct bool      // changes are made at once
+	noted  time.Time // the requested deadline, or zero; mu guards this and the fields below
+	set    time.Time // the deadline of the underlying connection
+	active int       // calls that may be blocked on it
+	direct bool      // apply changes at once
 }
 
-// change notes t, and sets it where a call that is under way would otherwise wait for too long.
+// change records t. It also sets t if a call in progress would otherwise block too long.
 func (d *lazyDeadline) change(t time.Time, set func(time.Time) error) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -54,17 +54,17 @@ func (d *lazyDeadline) change(t time.Time, set func(time.Time) error) error {
 	return set(t)
 }
 
-// late tells whether the connection below would stop a call too late.
+// late reports whether the underlying connection would time out too late.
 func (d *lazyDeadline) late() bool {
 	return !d.noted.IsZero() && (d.set.IsZero() || d.noted.Before(d.set))
 }
 
-// begin is called before a call that may wait. It sees to it that the call is not stopped too late.
+// begin runs before a call that may block. It ensures that the call does not time out too late.
 func (d *lazyDeadline) begin(set func(time.Time) error) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.late() {
-		if passed(d.noted) { // as an aborted read: not worth a change below
+		if passed(d.noted) { // as for an aborted read: no need to set the deadline
 			return os.ErrDeadlineExceeded
 		}
 		d.set = d.noted
@@ -76,7 +76,7 @@ func (d *lazyDeadline) begin(set func(time.Time) error) error {
 	return nil
 }
 
-// end is called after it with its error, and tells whether it was stopped too early and is to go on.
+// end runs after the call, with its error. It reports whether the call timed out too early and must continue.
 func (d *lazyDeadline) end(err error, set func(time.Time) error) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -136,7 +136,8 @@ func (c *lazyConn) SetDeadline(t time.Time) error {
 	return errors.Join(c.SetReadDeadline(t), c.SetWriteDeadline(t))
 }
 
-// CloseWrite shuts the writing side down; net/http does so before it closes a connection whose client may still be sending.
+// CloseWrite shuts the writing side down; net/http does so before it closes a connection whose client may still be
+// sending.
 func (c *lazyConn) CloseWrite() error {
 	if half, ok := c.Conn.(interface{ CloseWrite() error }); ok {
 		return half.CloseWrite()

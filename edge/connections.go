@@ -9,11 +9,11 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// connections bounds how many connections of the public port are open at a time, in all and from one address, so that those of one client
-// leave room for others. Live connections leave it when they become live: for them there is LiveConfig.
+// connections bounds the open connections of the public port, in total and per address, so that one client leaves room
+// for others. A connection stops counting when it becomes live. LiveConfig bounds those.
 type connections struct {
 	max, perAddress int                   // negative: no limit
-	exempt          func(netip.Addr) bool // from perAddress
+	exempt          func(netip.Addr) bool // exempt from perAddress
 	refused         *prometheus.CounterVec
 
 	mu   sync.Mutex
@@ -26,22 +26,22 @@ func newConnections(cfg *Config, trusts func(netip.Addr) bool, r prometheus.Regi
 		exempt: func(a netip.Addr) bool { return a.IsLoopback() || trusts(a) },
 		refused: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "shortline_http_connections_refused_total",
-			Help: "Connections to the public port that were closed at once, by the limit: total, address."},
-			[]string{"limit"}),
+			Help: "Connections to the public port that were closed at once, by the limit: total, address.",
+		}, []string{"limit"}),
 		open: map[net.Conn]netip.Addr{}, from: map[netip.Addr]int{}}
 	c.refused.WithLabelValues("total")
 	c.refused.WithLabelValues("address")
 	r.MustRegister(c.refused, prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "shortline_http_connections", Help: "Connections to the public port that are open, without live ones."},
-		func() float64 {
-			c.mu.Lock()
-			defer c.mu.Unlock()
-			return float64(len(c.open))
-		}))
+		Name: "shortline_http_connections", Help: "Connections to the public port that are open, without live ones.",
+	}, func() float64 {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		return float64(len(c.open))
+	}))
 	return c
 }
 
-// admit counts a connection, or tells which limit it would pass.
+// admit counts a connection, or returns the limit that it would exceed.
 func (c *connections) admit(conn net.Conn) (limit string) {
 	addr := remoteAddr(conn)
 	c.mu.Lock()
@@ -84,13 +84,13 @@ func remoteAddr(conn net.Conn) netip.Addr {
 	return netip.Addr{}
 }
 
-// boundedListener closes at once what is past the limits.
+// boundedListener immediately closes connections over the limits.
 type boundedListener struct {
 	net.Listener
 	limits *connections
 }
 
-// Accept is part of net.Listener.
+// Accept implements net.Listener.
 func (l boundedListener) Accept() (net.Conn, error) {
 	for {
 		conn, err := l.Listener.Accept()

@@ -9,14 +9,14 @@ import (
 	"github.com/shortline/shortline/replication"
 )
 
-// consistency is how new an answer has to be.
+// consistency is how fresh a response must be.
 type consistency uint8
 
 const (
 	consistencyDefault  consistency = iota // session with a token, eventual without
 	consistencyEventual                    // whatever this node holds
-	consistencySession                     // what the token stands for, or newer
-	consistencyStrong                      // all that was committed when the request came
+	consistencySession                     // at least as new as the token
+	consistencyStrong                      // everything committed before the request
 )
 
 func parseConsistency(s string) (consistency, error) {
@@ -31,16 +31,16 @@ func parseConsistency(s string) (consistency, error) {
 	return 0, malformed("consistency", "%q is not one of eventual, session, strong", clip(s))
 }
 
-// position is the state to read from and how far it has come at least.
+// position is the state to read from, with a lower bound on its feed position.
 type position struct {
 	state   *state
 	applied *replication.Applied
-	token   string // for the answer: the greater of what was sent and the position read at
+	token   string // for the response: the greater of the sent token and the read position
 	sent    replication.Token
-	have    bool // sent was sent
+	have    bool // whether the client sent a token
 }
 
-// raise makes the token stand for at least t, whose text is given where it is known.
+// raise makes the token cover at least t. text is the encoding of t, if known.
 func (p *position) raise(t replication.Token, text string) {
 	switch {
 	case p.have && t.Less(p.sent):
@@ -52,8 +52,8 @@ func (p *position) raise(t replication.Token, text string) {
 	}
 }
 
-// cover is called when everything has been read from memory: the token then stands for that, too, and not only for the
-// position that memory had when the read began.
+// cover is called after the last read from memory. The token then covers all that was read, not only memory's position
+// at the start.
 func (s *Server) cover(pos *position) {
 	if c := s.feed.Covers(); c != nil && c != pos.applied {
 		pos.raise(c.Shows, c.Text)
@@ -69,7 +69,7 @@ func (s *Server) coverAhead(ctx context.Context, pos *position) error {
 	return err
 }
 
-// read returns what a read is to be answered from, if the client may read, after waiting for what it asked for.
+// read checks that the client may read, waits for the requested consistency, and returns the position to read from.
 func (s *Server) read(r *http.Request, level consistency) (position, error) {
 	if err := s.allowRead(r); err != nil {
 		return position{}, err
@@ -96,13 +96,13 @@ func (s *Server) readAllowed(r *http.Request, level consistency) (position, erro
 		}); err != nil {
 			return position{}, err
 		}
-		fallthrough // a strong read does not go back behind its own session either
+		fallthrough // a strong read also honours the session's token
 	case level == consistencySession && have:
 		if err := s.satisfy(r.Context(), sent, have); err != nil {
 			return position{}, err
 		}
 	}
-	// Position first, memory second: what is read is then at the position or newer.
+	// Read the position before the state. The data is then at least as new as the position.
 	applied := s.feed.Applied()
 	st, err := s.state()
 	if err != nil || applied == nil {
@@ -115,7 +115,7 @@ func (s *Server) readAllowed(r *http.Request, level consistency) (position, erro
 	return pos, nil
 }
 
-// appliedToken is the token of what memory holds: for an answer to a write that had nothing to commit.
+// appliedToken returns the token of memory's position. It is for a write that had nothing to commit.
 func (s *Server) appliedToken() string {
 	if a := s.feed.Applied(); a != nil {
 		return a.Text
@@ -129,14 +129,14 @@ func sentToken(r *http.Request) (replication.Token, bool, error) {
 		return replication.Token{}, false, nil
 	}
 	if len(values) > 1 {
-		return replication.Token{}, false, malformed(headerToken, "is given %d times; send the newest one only",
-			len(values))
+		return replication.Token{}, false,
+			malformed(headerToken, "is given %d times; send the newest one only", len(values))
 	}
 	t, err := replication.ParseToken(values[0])
 	return t, err == nil, err
 }
 
-// satisfy waits until memory holds what the token stands for.
+// satisfy waits until memory has caught up with the token.
 func (s *Server) satisfy(ctx context.Context, t replication.Token, have bool) error {
 	if a := s.feed.Applied(); !have || a != nil && a.Satisfies(t) {
 		return nil
@@ -144,7 +144,7 @@ func (s *Server) satisfy(ctx context.Context, t replication.Token, have bool) er
 	return s.wait(ctx, func(ctx context.Context) error { return s.feed.Settle(ctx, t, s.cfg.SessionWait) })
 }
 
-// wait bounds a wait for the feed; running out of time is a problem of its own, unlike the client going away.
+// wait bounds a wait for the feed. A timeout becomes an API problem. A client's disconnect does not.
 func (s *Server) wait(ctx context.Context, until func(context.Context) error) error {
 	hold := max(s.cfg.SessionWait, s.cfg.WriteHold)
 	bounded, cancel := context.WithTimeout(ctx, hold)

@@ -14,9 +14,9 @@ import (
 	"github.com/shortline/shortline/replication"
 )
 
-// detailsCache keeps what answers say of a store beyond its queue (name, address), encoded as they say it, where the store's
-// slot says. It carries the rev of its row, and counts only as long as the record is not newer, so it can never be out of
-// date. What is kept is bounded in bytes; past the bound the stores that were not asked for lately lose theirs.
+// detailsCache caches the names and addresses of stores, encoded as in responses. A store's slot points to its entry.
+// An entry carries its row's rev and is used only while the record is not newer, so it is never stale. The cache is
+// bounded in bytes. When full, it evicts stores that were not requested recently.
 type detailsCache struct {
 	catalog *Catalog
 	loader  *replication.Loader
@@ -50,7 +50,7 @@ func newDetailsCache(
 	return d
 }
 
-// load brings the details of stores into their slots. Callers look there again afterwards.
+// load loads the details of stores into their slots. Callers then read the slots again.
 func (d *detailsCache) load(ctx context.Context, ids []shortline.StoreID) error {
 	return d.loader.Load(ctx, ids, func(rows []replication.Row) {
 		st := d.catalog.current.Load()
@@ -60,8 +60,8 @@ func (d *detailsCache) load(ctx context.Context, ids []shortline.StoreID) error 
 	})
 }
 
-// fetchDetails brings the details of the winners into memory where they are not yet. If the database cannot be
-// read, the answer goes out without them: where the stores are and how long their queues is known.
+// fetchDetails loads the missing details of the stores found. If the database cannot be read, the response goes out
+// without them. It still has the locations and queues.
 func (s *Server) fetchDetails(ctx context.Context, st *state, sc *scratch) {
 	sc.missing = sc.missing[:0]
 	for i := range sc.found {
@@ -70,7 +70,7 @@ func (s *Server) fetchDetails(ctx context.Context, st *state, sc *scratch) {
 		if f.details = st.detailsFor(f.slot, f.record); f.details == "" {
 			sc.missing = append(sc.missing, f.record.id)
 		}
-		if f.slot.asked.Load() == 0 { // writing every time would take the line from the other processors
+		if f.slot.asked.Load() == 0 { // writing every time would invalidate the cache line on other CPUs
 			f.slot.asked.Store(1)
 		}
 	}
@@ -89,7 +89,7 @@ func (s *Server) fetchDetails(ctx context.Context, st *state, sc *scratch) {
 	}
 }
 
-// coverDetails makes the token stand for the names and addresses that are newer than memory, or goes without them.
+// coverDetails raises the token to cover names and addresses that are newer than memory. If that fails, it drops them.
 func (s *Server) coverDetails(ctx context.Context, pos *position, sc *scratch) {
 	var err error
 	covered := false
@@ -109,7 +109,7 @@ func (s *Server) coverDetails(ctx context.Context, pos *position, sc *scratch) {
 	}
 }
 
-// detailsFor returns the encoded details of the slot if they are not older than the record; "" stands for none.
+// detailsFor returns the slot's encoded details, or "" if they are missing or older than the record.
 func (s *state) detailsFor(sl *slot, rec *record) string {
 	d := s.details.text(sl)
 	if d == "" || detailsRevOf(d) < rec.rev {
@@ -123,7 +123,7 @@ func detailsRevOf(d string) uint64 {
 	return binary.LittleEndian.Uint64([]byte(d[detailsRev:detailsRef]))
 }
 
-// keepDetails keeps a row that was read from the database for its store, unless the record is newer by now.
+// keepDetails caches a row read from the database, unless the store's record is already newer.
 func (s *state) keepDetails(row *replication.Row, bound int64) {
 	ref, ok := s.lookup(row.Store.ID)
 	if !ok {
@@ -138,10 +138,14 @@ func (s *state) keepDetails(row *replication.Row, bound int64) {
 	}
 }
 
-// The encoded form of details is the text of a store in a nearby answer that asks for all fields, cut where the distance
-// goes: {"id":…,"name":…,"lat":…,"lng":…,"distance_m": and ,"address":…,"open": — after the length of the whole (two
-// bytes), the rev (eight), the ref of the slot (four), and the ends of the name, of the two coordinates and of the first
-// part (two each).
+// Encoded details are a header and a text. The text is a store's JSON in a nearby response with all default fields,
+// split where the distance goes:
+//
+//	{"id":…,"name":…,"lat":…,"lng":…,"distance_m":
+//	,"address":…,"open":
+//
+// The header holds the total length (2 bytes), the rev (8) and the slot's ref (4). Then come the end offsets of the
+// name, the two coordinates and the first part (2 each).
 const (
 	detailsRev  = 2
 	detailsRef  = detailsRev + 8
@@ -153,18 +157,18 @@ const (
 	textMiddle  = `,"distance_m":`
 	textAddress = `,"address":`
 	textOpen    = `,"open":`
-	// maxDetails is what two bytes can count; the limits of a store's fields keep the text far below.
+	// maxDetails is the largest length that fits in two bytes. The limits on store fields keep the text far shorter.
 	maxDetails = 1<<16 - 1
 )
 
-// detailsPart is a part of encoded details whose end stands before them.
+// detailsPart is a part of encoded details. The header holds its end offset.
 type detailsPart int
 
 const (
 	partName detailsPart = iota
 	partLat
 	partLng
-	partFirst // all up to the distance
+	partFirst // everything before the distance
 )
 
 // detailsEnd is where a part of encoded details ends.
@@ -173,12 +177,12 @@ func detailsEnd(d string, part detailsPart) int {
 	return int(d[at]) | int(d[at+1])<<8
 }
 
-// encodeDetails returns the encoded form; nil where it would be too long.
+// encodeDetails returns the encoded details, or nil if they would be too long.
 func encodeDetails(store *shortline.Store, rev uint64, ref geo.Ref) []byte {
 	b := make([]byte, detailsHead, 512)
 	end := func(part detailsPart) { binary.LittleEndian.PutUint16(b[detailsEnds+2*part:], uint16(len(b))) }
 	b = append(b, `{"id":"`...)
-	b = append(b, store.ID...) // of letters that need no escape
+	b = append(b, store.ID...) // ids need no escaping
 	b = appendJSON(append(b, textName...), store.Name)
 	end(partName)
 	b = appendJSON(append(b, textLat...), store.Lat)
@@ -203,7 +207,7 @@ func encodeDetails(store *shortline.Store, rev uint64, ref geo.Ref) []byte {
 	return b
 }
 
-// detailsView is the values of an encoded form.
+// detailsView holds the JSON values in encoded details.
 type detailsView struct{ name, lat, lng, address string }
 
 // viewDetails finds the values in a record's encoded details; without them, name and address are null.

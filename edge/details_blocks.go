@@ -11,42 +11,42 @@ import (
 	"github.com/shortline/shortline/internal/memory"
 )
 
-// detailBlocks keeps encoded details one after the other in large blocks. A million texts are then some hundred things to
-// the garbage collector, which looks into none of them, and stores that were first asked for together lie together.
+// detailBlocks stores encoded details back to back in large blocks. A million texts are then a few hundred objects,
+// which the garbage collector does not scan. Stores that were first requested together lie together.
 //
-// The blocks are a queue. Past the bound the oldest one goes: texts that were asked for since they were written (or since
-// they were moved here) move to the newest block, the others are forgotten. So whatever nobody can see any more, because
-// its store changed, is gone after one round at the latest.
+// The blocks form a queue. Over the bound, the oldest block is evicted. Its texts move to the newest block if they were
+// requested since they were written or last moved. The others are dropped. So the stale text of a changed store is gone
+// after one round at most.
 //
-// A slot tells the place of its details. Readers take no lock: what is written once in a block is never written again, a
-// block that goes is left to the garbage collector, and it goes only when no slot leads there any more.
+// A slot holds the location of its details. Readers need no lock, because bytes in a block are never overwritten. A
+// block is evicted only when no slot points to it, and the garbage collector frees it.
 type detailBlocks struct {
 	window atomic.Pointer[window]
-	bytes  atomic.Int64 // of all blocks
+	bytes  atomic.Int64 // total size of the blocks
 
-	mu   sync.Mutex // held by those who write blocks or the window
-	used int        // guarded by mu: of the newest block
+	mu   sync.Mutex // held to write blocks or the window
+	used int        // bytes used in the newest block; guarded by mu
 }
 
-// window is the blocks that there are. Immutable.
+// window is an immutable list of the current blocks.
 type window struct {
-	first  uint64 // the number of the first; they are counted from 1
+	first  uint64 // number of the first block, counted from 1
 	blocks [][]byte
 }
 
-// textPlace is where details lie: the number of the block, and the offset in it. 0 is nowhere.
+// textPlace is the location of details: a block number and an offset. 0 means none.
 type textPlace uint64
 
 const (
 	placeBits = 20
-	// maxBlock is the size of a block of a cache that is not small; of a small one a block is a sixteenth.
+	// maxBlock is the usual block size. In a small cache, a block is a sixteenth of the bound.
 	maxBlock = 1 << placeBits
 	minBlock = 1 << 10
 )
 
 func blockSize(bound int64) int { return int(min(maxBlock, max(minBlock, bound/16))) }
 
-// text returns the encoded details in the slot; "" stands for none.
+// text returns the slot's encoded details, or "" if it has none.
 func (b *detailBlocks) text(sl *slot) string {
 	for {
 		p := sl.details.Load()
@@ -58,11 +58,11 @@ func (b *detailBlocks) text(sl *slot) string {
 				return textAt(w.blocks[i], int(p%maxBlock))
 			}
 		}
-		// The block is gone, so the slot says something else by now; or it is newer than the window that was read.
+		// Retry. Either the block was evicted and the slot has changed, or the block is newer than this window.
 	}
 }
 
-// prefetch has the processor fetch the details in the slot, which will be read soon.
+// prefetch asks the CPU to prefetch the slot's details.
 func (b *detailBlocks) prefetch(sl *slot) {
 	p := sl.details.Load()
 	w := b.window.Load()
@@ -72,20 +72,19 @@ func (b *detailBlocks) prefetch(sl *slot) {
 	if i := p>>placeBits - w.first; i < uint64(len(w.blocks)) {
 		block, at := w.blocks[i], int(p%maxBlock)
 		memory.PrefetchBlock(unsafe.Pointer(&block[at]))
-		if at += memory.Block; at < len(block) { // most are longer; it does not matter what lies there
+		if at += memory.Block; at < len(block) { // most texts are longer; fetching too much is harmless
 			memory.PrefetchBlock(unsafe.Pointer(&block[at]))
 		}
 	}
 }
 
-// textAt is the whole of the encoded details that begin there.
+// textAt returns the encoded details that begin at this offset.
 func textAt(block []byte, at int) string {
 	n := int(binary.LittleEndian.Uint16(block[at:]))
 	return unsafe.String(&block[at], n) // what is written in a block never changes
 }
 
-// keep writes details for a slot, and makes room for them if that would take more than the bound. slots finds the slots of
-// those that lie in the way.
+// keep stores details for a slot and evicts blocks to stay within bound. slots finds the slots of evicted texts.
 func (b *detailBlocks) keep(sl *slot, text []byte, bound int64, slots func(geo.Ref) *slot) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -94,7 +93,7 @@ func (b *detailBlocks) keep(sl *slot, text []byte, bound int64, slots func(geo.R
 		if int64(need) > bound {
 			return
 		}
-		patience := 2 * int(bound) / need // where everything is asked for all the time, something has to go all the same
+		patience := 2 * int(bound) / need // evict in the end, even if every text is in constant use
 		for ; b.bytes.Load()+int64(need) > bound; patience-- {
 			b.retire(slots, patience > 0)
 		}
@@ -105,7 +104,7 @@ func (b *detailBlocks) keep(sl *slot, text []byte, bound int64, slots func(geo.R
 	sl.details.Store(uint64(b.write(text)))
 }
 
-// fits tells whether the newest block has room. The caller holds mu, as for all that follows.
+// fits reports whether the newest block has room. The caller holds mu, as for all methods below.
 func (b *detailBlocks) fits(n int) bool {
 	w := b.window.Load()
 	return w != nil && len(w.blocks) > 0 && b.used+n <= len(w.blocks[len(w.blocks)-1])
@@ -127,7 +126,7 @@ func (b *detailBlocks) grow(size int) {
 	b.used = 0
 }
 
-// write puts a text into the newest block, in which it fits.
+// write appends a text to the newest block, which must have room.
 func (b *detailBlocks) write(text []byte) textPlace {
 	w := b.window.Load()
 	last := len(w.blocks) - 1
@@ -136,13 +135,13 @@ func (b *detailBlocks) write(text []byte) textPlace {
 	return p
 }
 
-// retire gives the oldest block up. What was asked for moves, if it may.
+// retire evicts the oldest block. If move is set, requested texts move to the newest block.
 func (b *detailBlocks) retire(slots func(geo.Ref) *slot, move bool) {
 	old := b.window.Load()
 	block, end := old.blocks[0], len(old.blocks[0])
 	if len(old.blocks) == 1 {
 		end = b.used
-		b.used = len(block) // what moves needs another one
+		b.used = len(block) // moved texts need a new block
 	}
 	for at := 0; at+detailsHead <= end; {
 		text := textAt(block, at)
@@ -163,7 +162,7 @@ func (b *detailBlocks) retire(slots func(geo.Ref) *slot, move bool) {
 			}
 			to = uint64(b.write([]byte(text)))
 		}
-		sl.details.CompareAndSwap(p, to) // unless the store has changed this very moment
+		sl.details.CompareAndSwap(p, to) // fails if the store has just changed
 	}
 	w := b.window.Load()
 	b.window.Store(&window{w.first + 1, slices.Clone(w.blocks[1:])})

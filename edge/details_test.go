@@ -18,7 +18,7 @@ import (
 	"github.com/shortline/shortline/replication"
 )
 
-// library is a Details whose stores are of any rev, and whose names tell it.
+// library is a Details with settable revs. A store's name shows its rev.
 type library struct {
 	mu   sync.Mutex
 	revs map[shortline.StoreID]uint64 // guarded by mu
@@ -47,8 +47,8 @@ func storeAt(id shortline.StoreID, rev uint64) shortline.Store {
 		Address: &shortline.Address{Street: strings.Repeat("x", 300)}}
 }
 
-// checkDetails holds the sum of the blocks against what is there, reads the details of every slot, and returns how many
-// stores have some.
+// checkDetails checks the byte count against the blocks and reads the details of every slot. It returns how many stores
+// have details.
 func checkDetails(t *testing.T, st *state) (stores int) {
 	t.Helper()
 	sum := int64(0)
@@ -133,7 +133,7 @@ func TestDetailsGoWithTheirRev(t *testing.T) {
 		t.Errorf("the details are %q", st.detailsFor(sl, rec))
 	}
 	sl, rec, _ := st.find("a")
-	late := encodeDetails(&old.Store, 1, 0) // of a read that looked at the record before it changed
+	late := encodeDetails(&old.Store, 1, 0) // from a read that saw the record before it changed
 	if st.details.keep(sl, late, roomy, st.slot); st.detailsFor(sl, rec) != "" {
 		t.Error("details of an older rev are shown")
 	}
@@ -180,7 +180,7 @@ func TestDetailsAreBounded(t *testing.T) {
 	}
 }
 
-// Readers, changes and the cache's clock at the same time: no answer has a name older than the record's rev.
+// Reads, changes and evictions run concurrently. No response may have a name older than the record's rev.
 func TestDetailsRace(t *testing.T) {
 	const stores = 50
 	rounds := 2000
@@ -197,7 +197,7 @@ func TestDetailsRace(t *testing.T) {
 	}
 	st.Built()
 	catalog.Install(st)
-	d := newDetailsCache(catalog, source, 10_000, prometheus.NewRegistry()) // room for some twenty
+	d := newDetailsCache(catalog, source, 10_000, prometheus.NewRegistry()) // room for about twenty
 	var seen atomic.Int64
 	var all sync.WaitGroup
 	all.Go(func() {

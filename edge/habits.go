@@ -13,17 +13,19 @@ import (
 )
 
 const (
-	// habitEvery is how often a node looks for stores whose habits are to be learned: once a day each, and once an hour where too little was known.
+	// habitEvery is how often a node looks for stores whose habits are due. A store is due once a day, or once an hour
+	// if it had too little data.
 	habitEvery = time.Minute
-	// habitPause is what a node waits after each: it learns no more than 50 a second, which takes a twentieth of a processor. Of stores of which nothing is
-	// usual yet it learns 200 a second.
+	// habitPause is the pause after each store. It limits a node to 50 stores a second, or a twentieth of a CPU.
+	// firstHabitPause allows 200 a second for stores without a habit.
 	habitPause, firstHabitPause = 20 * time.Millisecond, 5 * time.Millisecond
-	// maxHabits is how many go into one write.
+	// maxHabits is the most habits in one write.
 	maxHabits = 100
 )
 
-// learnHabits works out what is usual at the stores, until ctx ends, and has it written down, so that the feed brings it to every node. All nodes of all
-// regions share the work without a word: each begins at a place drawn at random, and passes over what another one has done.
+// learnHabits computes the stores' usual lines until ctx ends. It writes them to the database, and the feed brings them
+// to every node. The nodes of all regions share the work without coordination: each starts at a random store and skips
+// those that are done.
 func (s *Server) learnHabits(ctx context.Context) error {
 	for s.catalog.current.Load() == nil && ctx.Err() == nil {
 		_ = pause(ctx, time.Second)
@@ -83,7 +85,7 @@ func (s *Server) learnDue(ctx context.Context) error {
 	return write()
 }
 
-// learnHabit returns nil where too little is known.
+// learnHabit returns nil if there is too little data.
 func (s *Server) learnHabit(ctx context.Context, sl *slot, rec *record) (*shortline.UsualUpdate, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.cfg.ReadLimit)
 	defer cancel()
@@ -100,10 +102,10 @@ func (s *Server) learnHabit(ctx context.Context, sl *slot, rec *record) (*shortl
 	return &shortline.UsualUpdate{ID: rec.id, Usual: habit[:], At: now}, nil
 }
 
-// notYet is the first word of a habit that is not known, and says in which hour that was found.
+// notYet returns the first word of an unknown habit. It records the hour of the attempt.
 func notYet(now time.Time) uint64 { return uint64(now.Unix()/3600%255+1) << 8 }
 
-// habitDue tells whether it is time to learn what is usual. Each store has its own time of the day.
+// habitDue reports whether the store's habit should be learned now. Each store has its own time of day.
 func (sl *slot) habitDue(id shortline.StoreID, now time.Time) bool {
 	habit := sl.usual()
 	if !habit.Known() {

@@ -2,11 +2,11 @@ package edge
 
 import "github.com/shortline/shortline/geo"
 
-// idTable finds the ref of a store by the hash of its id, and leaves it to the caller to compare ids: they are in the records, and
-// a Go map that has them as its keys takes 55 bytes a store where this takes 11 to 16. A ref once put in stays. Its zero value is empty.
+// idTable finds a store's ref by the hash of its id. The caller compares the ids, which are in the records. The table
+// takes 11 to 16 bytes per store, while a Go map keyed by id takes 55. Refs are never removed. The zero value is an
+// empty table.
 //
-// It is a hash table with linear probing. Entries lie about in the order of their hashes, so that to make it larger goes through memory
-// from one end to the other.
+// It is a hash table with linear probing. Entries lie roughly in hash order, so resizing accesses memory sequentially.
 type idTable struct {
 	entries []idEntry
 	used    int
@@ -18,7 +18,7 @@ type idEntry struct{ hash, next uint32 }
 // home is where the search for a hash begins.
 func (t *idTable) home(hash uint32) int { return int(uint64(hash) * uint64(len(t.entries)) >> 32) }
 
-// find returns the ref that was put in with this hash and of which is holds.
+// find returns the ref that has this hash and for which is(ref) is true.
 func (t *idTable) find(hash uint32, is func(geo.Ref) bool) (geo.Ref, bool) {
 	if t.used == 0 {
 		return 0, false
@@ -37,7 +37,7 @@ func (t *idTable) find(hash uint32, is func(geo.Ref) bool) (geo.Ref, bool) {
 	}
 }
 
-// put adds a ref that is not there.
+// put adds a ref, which must not be in the table yet.
 func (t *idTable) put(hash uint32, ref geo.Ref) {
 	if 4*(t.used+1) > 3*len(t.entries) {
 		t.resize(t.used + t.used/2 + 8)

@@ -19,15 +19,15 @@ import (
 const (
 	// importChunk is how many rows an import commits at a time: a longer transaction would hold up everyone's writes.
 	importChunk = 500
-	// maxImportErrors is how many rejected rows an answer names; the rest is only counted.
+	// maxImportErrors is how many rejected rows a response lists. The rest are only counted.
 	maxImportErrors = 1000
-	// maxImportNotes is how many rows an answer names that went in with something changed.
+	// maxImportNotes is how many altered rows a response lists.
 	maxImportNotes = 100
-	// importPatience is how long an import may go without anything arriving, and how long a chunk may take to commit.
+	// importPatience is how long an import may receive no data, and how long a chunk may take to commit.
 	importPatience = 30 * time.Second
 )
 
-// ImportAnswer counts what became of the rows of an import.
+// ImportAnswer counts the rows of an import by outcome.
 type ImportAnswer struct {
 	Imported  int `json:"imported" doc:"Rows that made or changed a store: created + updated"`
 	Created   int `json:"created" doc:"Rows that made a store"`
@@ -52,7 +52,7 @@ func newImportAnswer() ImportAnswer {
 	}
 }
 
-// ImportNote is a row that went in, but not as it was.
+// ImportNote is a row that was imported with changes.
 type ImportNote struct {
 	Line  int                    `json:"line" doc:"The line where the row begins, from 1"`
 	ID    shortline.StoreID      `json:"id" doc:"The store's id"`
@@ -68,8 +68,8 @@ func (a *ImportAnswer) note(row *storefile.Row) {
 	}
 }
 
-// replace takes an earlier row of a store out of a chunk, for only the last one counts: the file changes nothing when it comes
-// again. It counts as unchanged.
+// replace removes a store's earlier row from a chunk and counts it as unchanged. Only the last row applies, so that
+// importing the file again changes nothing.
 func (a *ImportAnswer) replace(chunk []replication.Item, id shortline.StoreID) []replication.Item {
 	before := len(chunk)
 	chunk = slices.DeleteFunc(chunk, func(i replication.Item) bool { return i.Put.ID == id })
@@ -77,7 +77,7 @@ func (a *ImportAnswer) replace(chunk []replication.Item, id shortline.StoreID) [
 	return chunk
 }
 
-// finish tells what the whole of the body was like.
+// finish adds the findings about the whole body.
 func (a *ImportAnswer) finish(reader *storefile.Reader, survey *storefile.Survey) {
 	a.Format, a.IDFrom = reader.Format(), reader.IDFrom()
 	a.Ignored = append(a.Ignored, reader.Ignored()...)
@@ -117,8 +117,8 @@ func (a *ImportAnswer) count(items []replication.ItemResult) {
 	a.Imported = a.Created + a.Updated
 }
 
-// importStores answers POST /v1/stores:import. The body is read as it arrives and committed in chunks, so it may be of any
-// length; a row that is rejected does not stop the others, and sending the same file again changes nothing.
+// importStores answers POST /v1/stores:import. It streams the body and commits in chunks, so the body may have any
+// length. A rejected row does not stop the others. Sending the same file again changes nothing.
 func (s *Server) importStores(c echo.Context) error {
 	r := c.Request()
 	body, options, err := s.openImport(c)
@@ -207,7 +207,7 @@ func (s *Server) openImport(c echo.Context) (patientBody, storefile.Options, err
 	return body, options, nil
 }
 
-// patientBody moves the deadlines of a request on whenever some of its body arrives: a slow sender is not a silent one.
+// patientBody extends a request's deadlines whenever data arrives, so that a slow sender does not time out.
 type patientBody struct {
 	body   io.Reader
 	extend func() error
@@ -223,7 +223,7 @@ func (b patientBody) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// importChunk commits one chunk; while too many writes are waiting it waits too, for the client is still sending.
+// importChunk commits one chunk. On overload it waits and retries, because the client is still sending.
 func (s *Server) importChunk(
 	ctx context.Context, items []replication.Item, answer *ImportAnswer,
 ) (replication.Token, error) {
@@ -246,7 +246,7 @@ func (s *Server) importChunk(
 	}
 }
 
-// unreadable is the problem of a file that cannot be read any further.
+// unreadable returns the problem for a file that cannot be read any further.
 func unreadable(err error) error {
 	if e := asAPIError(err); e.kind.status != http.StatusInternalServerError {
 		return e
@@ -254,7 +254,7 @@ func unreadable(err error) error {
 	return &apiError{kind: kindMalformed, detail: asParameters.Replace(err.Error()), cause: err}
 }
 
-// importProblem says how far an import came before it failed; what was imported stays, and sending all again is safe.
+// importProblem adds to err how far the import got. Imported rows stay, and resending the whole file is safe.
 func importProblem(err error, soFar *ImportAnswer) error {
 	e := asAPIError(err)
 	done := soFar.Imported + soFar.Unchanged

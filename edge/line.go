@@ -11,24 +11,24 @@ import (
 	"github.com/shortline/shortline/insight"
 )
 
-// line is what is told of a store's line at some time. Whatever tells of lines has it from here: searches, single queues, live updates, maps, sums.
-// It depends on what the feed has brought and on the time, in steps, so that every node tells the same.
+// line is a store's expected line at some time. Searches, single queues, live updates, maps and sums all use it. It
+// depends only on data from the feed and on the time, in steps, so every node gives the same result.
 type line struct {
 	insight.Expected
 	waitS    int     // seconds until somebody who joins is served
-	serviceS float64 // for one person
-	paced    bool    // that is known, and no guess
+	serviceS float64 // seconds per person
+	paced    bool    // serviceS is known, not a guess
 	opening  *opening
-	// late says that the store closes before that.
+	// late means that the store closes before the wait ends.
 	late bool
 }
 
-// roundS is what estimated waits are multiples of, in seconds.
+// roundS is the step to which estimated waits are rounded, in seconds.
 const roundS = 15
 
 func (l *line) known() bool { return l.Basis != insight.Nothing }
 
-// line tells of the line at t, which may lie ahead. opening is that of the store then. A store that is closed has no line.
+// line returns the line at t, which may be in the future. o is the store's opening at t. A closed store has no line.
 func (sl *slot) line(a *attrs, q liveQueue, o *opening, t time.Time) line {
 	l := line{opening: o}
 	if o.state == shortline.Closed {
@@ -48,7 +48,7 @@ func (sl *slot) line(a *attrs, q liveQueue, o *opening, t time.Time) line {
 		return l
 	}
 	wait := l.Length * l.serviceS
-	if l.Var > 0 { // an estimate, of which seconds would pretend too much; and what is about the same is ranked by distance
+	if l.Var > 0 { // Round an estimate. Seconds would be false precision, and similar waits then rank by distance.
 		wait = math.Round(wait/roundS) * roundS
 	}
 	l.waitS = seconds(wait)
@@ -56,31 +56,32 @@ func (sl *slot) line(a *attrs, q liveQueue, o *opening, t time.Time) line {
 	return l
 }
 
-// bounds are the seconds that one and nine of ten waits are shorter than. A ranking does without them.
+// bounds returns the 10th and 90th percentile of the wait, in seconds. Ranking does not need them.
 func (l *line) bounds() (lowS, highS int) {
 	_, low, high := l.Wait(l.serviceS, l.paced)
 	return min(l.waitS, seconds(low)), max(l.waitS, seconds(high))
 }
 
-// tellsSame tells whether answers say the same of two lines.
+// tellsSame reports whether two lines look the same in responses.
 func (l *line) tellsSame(o *line) bool {
 	return l.waitS == o.waitS && l.Var == o.Var && l.Basis == o.Basis && l.late == o.late &&
 		l.opening.all == o.opening.all
 }
 
-// near tells whether somebody who knows one of two lines need not hear of the other: the waits differ by less than a minute or a fifth.
+// near reports whether two lines are too similar to be worth an update: the waits differ by less than a minute or a
+// fifth.
 func (l *line) near(o *line) bool {
 	apart := max(l.waitS-o.waitS, o.waitS-l.waitS)
 	return l.known() == o.known() && l.late == o.late && l.opening.state == o.opening.state &&
 		(apart < 60 || 5*apart < l.waitS)
 }
 
-// basisText names what a wait rests on, in answers.
+// basisText names the basis of a wait in responses.
 var basisText = [...]string{
 	insight.UsualAlone: "usual", insight.ReportUsual: "report_and_usual", insight.ReportAlone: "report",
 }
 
-// appendReportedWait writes the wait that was reported, where that and no length was.
+// appendReportedWait writes the reported wait, if the store reported one instead of a length.
 func appendReportedWait(b []byte, q liveQueue) []byte {
 	if q.waitS > 0 {
 		b = strconv.AppendInt(append(b, `,"reported_wait_s":`...), int64(q.waitS), 10)
@@ -88,7 +89,7 @@ func appendReportedWait(b []byte, q liveQueue) []byte {
 	return b
 }
 
-// appendWait writes the members that tell of a wait that is known.
+// appendWait writes the members of a known wait.
 func (l *line) appendWait(b []byte) []byte {
 	low, high := l.bounds()
 	b = strconv.AppendInt(append(b, `,"wait_s":`...), int64(l.waitS), 10)
@@ -101,7 +102,7 @@ func (l *line) appendWait(b []byte) []byte {
 	return b
 }
 
-// until is when another line than this one may have to be told of a queue, though nobody reports anything.
+// until returns when the line may next change without a new report.
 func (sl *slot) until(a *attrs, q liveQueue, l *line, now time.Time) time.Time {
 	_, offset := now.In(a.waitClock()).Zone()
 	until := now.Add(time.Duration(3600-(now.Unix()+int64(offset))%3600) * time.Second)
@@ -115,7 +116,7 @@ func (sl *slot) until(a *attrs, q liveQueue, l *line, now time.Time) time.Time {
 	return until
 }
 
-// usual reads what is usual at the store. While that is replaced, a reader may see some of both, which are a day apart.
+// usual reads the store's habit. During an update a reader may see a mix of two habits, which are a day apart.
 func (sl *slot) usual() (h insight.Habit) {
 	for word := range sl.habit {
 		binary.LittleEndian.PutUint64(h[8*word:], sl.habit[word].Load())
@@ -129,7 +130,7 @@ func (sl *slot) setHabit(h insight.Habit) {
 	}
 }
 
-// setNotes takes what is known beside the length, after the queue that it came with, and tells whether it is news to those who follow the store.
+// setNotes stores the notes and reports whether subscribers need an update. Set the queue that came with them first.
 func (sl *slot) setNotes(n *shortline.LineNotes) bool {
 	if len(n.Usual) == len(insight.Habit{}) {
 		sl.setHabit(insight.Habit(n.Usual))
@@ -157,7 +158,7 @@ func (sl *slot) putNotes(n notes) {
 	sl.notes.Store(&n)
 }
 
-// opening is what answers say of whether the store is open: what it has said itself, else what its hours say.
+// opening returns the store's current opening. A reported closing overrides the hours.
 func (sl *slot) opening(a *attrs, now time.Time) *opening {
 	if n := sl.notes.Load(); n != nil && now.Before(n.closedUntil) {
 		return a.closedUntil(n.closedUntil)
@@ -165,7 +166,7 @@ func (sl *slot) opening(a *attrs, now time.Time) *opening {
 	return a.schedule.opening(now)
 }
 
-// openingAt is opening for any time, worked out anew.
+// openingAt computes the opening at any time, without the cache.
 func (sl *slot) openingAt(a *attrs, t time.Time) *opening {
 	if n := sl.notes.Load(); n != nil && t.Before(n.closedUntil) {
 		return a.closedUntil(n.closedUntil)
@@ -173,7 +174,7 @@ func (sl *slot) openingAt(a *attrs, t time.Time) *opening {
 	return a.schedule.openingAt(t)
 }
 
-// closedUntil is the opening of a store that takes nobody until then. It opens when its hours say so next.
+// closedUntil returns the opening of a store that is closed until t. After t it opens as soon as its hours allow.
 func (a *attrs) closedUntil(t time.Time) *opening {
 	opens := t.In(a.waitClock())
 	if next := a.schedule.openingAt(t); next.state == shortline.Closed {
@@ -184,8 +185,8 @@ func (a *attrs) closedUntil(t time.Time) *opening {
 	return o
 }
 
-// Keys of a ranking by wait: after the waits that are known come the stores of which none is, then those that close before somebody would be served,
-// then those that are closed, by when they open.
+// Sort keys for a ranking by wait. Known waits come first, then unknown waits, then stores that close before a customer
+// would be served. Closed stores come last, by opening time.
 const (
 	keyUnknown = 1e9 * (iota + 1)
 	keyLate
@@ -193,7 +194,7 @@ const (
 	keyNever = 4e9
 )
 
-// way is the seconds that count for the way to a store.
+// way returns the seconds of travel that count in the ranking.
 func (q *nearbyQuery) way(distance geo.Metres) float64 {
 	if q.rank == byFastest {
 		return float64(distance) / q.speed
@@ -201,7 +202,7 @@ func (q *nearbyQuery) way(distance geo.Metres) float64 {
 	return 0
 }
 
-// rankKey is what a store is ordered by, before distance and id.
+// rankKey returns a store's first sort key. Distance and id break ties.
 func (q *nearbyQuery) rankKey(f *found, now time.Time) float64 {
 	t, way := q.when(now), q.way(f.distance)
 	l := f.slot.line(f.record.attrs, f.queue, q.opening(f.slot, f.record.attrs, now), t)

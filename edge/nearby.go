@@ -11,8 +11,8 @@ import (
 
 var jsonHeader, noStoreHeader = []string{"application/json"}, []string{"no-store"}
 
-// nearby answers GET /v1/nearby. It is the hot path: everything that it needs is in memory, and it writes its JSON by
-// hand because an encoder would cost more than the search.
+// nearby answers GET /v1/nearby. It is the hot path and works from memory. It writes JSON by hand, because an encoder
+// would cost more than the search.
 func (s *Server) nearby(c echo.Context) error {
 	r := c.Request()
 	now := s.now()
@@ -108,7 +108,7 @@ func appendFields(b []byte, f *found, q *nearbyQuery, now time.Time) []byte {
 	}
 	// Each member writes its comma first; the first one becomes the brace.
 	if fields&fieldID != 0 {
-		b = append(append(b, `,"id":"`...), rec.id...) // of letters that need no escape
+		b = append(append(b, `,"id":"`...), rec.id...) // ids need no escaping
 		b = append(b, '"')
 	}
 	if fields&fieldName != 0 {
@@ -131,8 +131,11 @@ func appendFields(b []byte, f *found, q *nearbyQuery, now time.Time) []byte {
 		for _, m := range [...]struct {
 			field      fieldMask
 			name, text string
-		}{{fieldOpen, textOpen, o.open}, {fieldOpensAt, textOpensAt, o.opens},
-			{fieldClosesAt, textClosesAt, o.closes}} {
+		}{
+			{fieldOpen, textOpen, o.open},
+			{fieldOpensAt, textOpensAt, o.opens},
+			{fieldClosesAt, textClosesAt, o.closes},
+		} {
 			if fields&m.field != 0 {
 				b = append(append(b, m.name...), m.text...)
 			}
@@ -144,14 +147,15 @@ func appendFields(b []byte, f *found, q *nearbyQuery, now time.Time) []byte {
 	if fields&fieldQueue != 0 && !q.future.IsZero() {
 		b = appendExpected(b, f, q.future)
 	}
-	if len(b) == start { // it has none of the members
+	if len(b) == start { // no member was written
 		b = append(b, '{')
 	}
 	b[start] = '{'
 	return append(b, '}')
 }
 
-// appendQueue writes the member queue, which is null where nothing can be said of the line now. Then there is last_report, if anything was reported.
+// appendQueue writes the member queue. If the current line is unknown, queue is null, and last_report follows if there
+// is a report.
 func appendQueue(b []byte, f *found, o *opening, fields fieldMask, now time.Time) []byte {
 	q := f.queue
 	var l line
@@ -181,7 +185,7 @@ func appendQueue(b []byte, f *found, o *opening, fields fieldMask, now time.Time
 	return append(appendReport(b, q, now), '}')
 }
 
-// appendReport writes when the last report was seen.
+// appendReport writes the time and age of the last report.
 func appendReport(b []byte, q liveQueue, now time.Time) []byte {
 	b = append(b, `,"updated_at":"`...)
 	b = appendTime(b, q.unixMilli())
@@ -189,7 +193,7 @@ func appendReport(b []byte, q liveQueue, now time.Time) []byte {
 	return strconv.AppendInt(b, max(0, (now.UnixMilli()-q.unixMilli())/1000), 10)
 }
 
-// appendExpected writes what is expected of a line at the time asked for; null where nothing can be said.
+// appendExpected writes the expected line at the requested time, or null if it is unknown.
 func appendExpected(b []byte, f *found, t time.Time) []byte {
 	a := f.record.attrs
 	l := f.slot.line(a, f.queue, f.slot.openingAt(a, t), t)
@@ -200,10 +204,10 @@ func appendExpected(b []byte, f *found, t time.Time) []byte {
 	return append(l.appendWait(b), '}')
 }
 
-// ageS is how old an observation is in whole seconds; one from a clock that is a little fast is 0 seconds old.
+// ageS returns the age of an observation in whole seconds. It returns 0 for a future time from a fast clock.
 func ageS(at, now time.Time) int64 { return max(0, int64(now.Sub(at)/time.Second)) }
 
-// appendMilli writes a number that is not negative with up to three decimals.
+// appendMilli writes a non-negative number with up to three decimals.
 func appendMilli(b []byte, v float64) []byte {
 	milli := int64(math.Round(v * 1000))
 	b = strconv.AppendInt(b, milli/1000, 10)
@@ -218,8 +222,8 @@ func appendMilli(b []byte, v float64) []byte {
 	return b
 }
 
-// appendTime writes milliseconds since 1970 as RFC 3339 in UTC, without zeros at the end, as time.RFC3339Nano has it.
-// Years end at 9999. It is for the hot path, where six times an answer cost more than the distances.
+// appendTime writes Unix milliseconds in UTC like time.RFC3339Nano, without trailing zeros. Its fast path ends with the
+// year 9999. It exists for the hot path, where formatting six times per response costs more than the distances.
 func appendTime(b []byte, ms int64) []byte {
 	const day = 24 * 60 * 60 * 1000
 	if ms < 0 || ms >= 253402300800000 { // the year 10000

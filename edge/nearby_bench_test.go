@@ -24,10 +24,10 @@ func (d *discard) Header() http.Header         { return d.header }
 func (d *discard) Write(b []byte) (int, error) { return len(b), nil }
 func (d *discard) WriteHeader(status int)      { d.status = status }
 
-// BenchmarkNearbyHandler asks for what is near in 100,000 stores around 200 cities, each with name, address, hours and every
-// second one with a queue; the details are in the cache. It fails if a request allocates more than its budget.
+// BenchmarkNearbyHandler searches 100,000 stores around 200 cities. Each has a name, an address and hours, and half
+// have a queue. The details are cached. It fails if a request allocates more than its budget.
 func BenchmarkNearbyHandler(b *testing.B) {
-	n := newTestNode(b, func(s *nodeSetup) { s.edge.RateAddress = 1e8 }) // counted, and never too many
+	n := newTestNode(b, func(s *nodeSetup) { s.edge.RateAddress = 1e8 }) // counted, but never limited
 	random := rand.New(rand.NewPCG(5, 6))
 	type place struct{ lat, lng float64 }
 	cities := make([]place, 200)
@@ -62,7 +62,7 @@ func BenchmarkNearbyHandler(b *testing.B) {
 				at := cities[random.IntN(len(cities))]
 				requests[i] = httptest.NewRequest(http.MethodGet, fmt.Sprintf("/v1/nearby?lat=%.5f&lng=%.5f%s",
 					at.lat+random.NormFloat64()/10, at.lng+random.NormFloat64()/10, c.more), nil)
-				requests[i].RemoteAddr = "127.0.0.1:1" // whose requests are not counted against a limit
+				requests[i].RemoteAddr = "127.0.0.1:1" // exempt from rate limits
 			}
 			handler, w := n.server.Handler(), &discard{header: http.Header{}}
 			ask := func(i int) {
@@ -86,7 +86,7 @@ func BenchmarkNearbyHandler(b *testing.B) {
 	}
 }
 
-// reportOld reports the lines of every second store, some minutes to some hours ago, and knows what is usual there.
+// reportOld gives every second store a usual line and a report that is minutes to hours old.
 func (n *testNode) reportOld(b *testing.B, stores []shortline.Store, random *rand.Rand) {
 	var token replication.Token
 	var past []shortline.Rollup

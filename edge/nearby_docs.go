@@ -8,7 +8,7 @@ import (
 	"github.com/shortline/shortline"
 )
 
-// The types below give the nearby answer, which is written by hand, its schema.
+// The types below provide the schema of the nearby response, which is encoded by hand.
 
 // NearbyAnswer is the answer to GET /v1/nearby.
 type NearbyAnswer struct {
@@ -19,7 +19,7 @@ type NearbyAnswer struct {
 	NextCursor *string       `json:"next_cursor" nullable:"true" doc:"Send it as cursor to get the next page; null on the last one"`
 }
 
-// NearbyStore is one store of it; fields= leaves members out.
+// NearbyStore is one store in a NearbyAnswer. fields= selects its members.
 type NearbyStore struct {
 	ID        shortline.StoreID  `json:"id" doc:"The store's id"`
 	Name      *string            `json:"name" nullable:"true" doc:"The store's name; null only while the database cannot be read"`
@@ -48,13 +48,13 @@ func (NearbyStore) TransformSchema(_ huma.Registry, s *huma.Schema) *huma.Schema
 	return s
 }
 
-// ExpectedQueue is what is expected of a line at the time asked for.
+// ExpectedQueue is the expected line at the requested time.
 type ExpectedQueue struct {
 	Length float64 `json:"length" minimum:"0" doc:"Expected mean length"`
 	ExpectedWait
 }
 
-// ExpectedWait is what is expected of somebody who joins a line.
+// ExpectedWait is the expected wait of somebody who joins a line.
 type ExpectedWait struct {
 	WaitS     int    `json:"wait_s" minimum:"0" doc:"Expected seconds until somebody who joins is served"`
 	WaitLowS  int    `json:"wait_low_s" minimum:"0" doc:"One of ten waits is shorter"`
@@ -63,7 +63,7 @@ type ExpectedWait struct {
 	Late      bool   `json:"closes_first,omitempty" doc:"The store closes before somebody who joins would be served; absent otherwise"`
 }
 
-// NearbyQueue is the line of one of them: the last report, and what to expect now.
+// NearbyQueue is the line of a NearbyStore: the last report and the expected wait now.
 type NearbyQueue struct {
 	Length        int  `json:"length" minimum:"0" maximum:"1000000" doc:"People waiting, as last reported"`
 	ReportedWaitS *int `json:"reported_wait_s,omitempty" doc:"The wait that was reported, where that and no length was; the length is then worked out from it"`
@@ -73,7 +73,7 @@ type NearbyQueue struct {
 	AgeS        int64     `json:"age_s" minimum:"0" doc:"Seconds since then"`
 }
 
-// LastReport is what was last reported of a line of which nothing can be said now.
+// LastReport is the last report of a store whose current line is unknown.
 type LastReport struct {
 	Length    int       `json:"length" minimum:"0" maximum:"1000000" doc:"People waiting then"`
 	UpdatedAt time.Time `json:"updated_at" doc:"When the length was observed"`

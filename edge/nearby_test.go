@@ -15,7 +15,7 @@ import (
 	"github.com/shortline/shortline"
 )
 
-// nearbyAnswer is what a client makes of the answer to GET /v1/nearby.
+// nearbyAnswer is the decoded response to GET /v1/nearby.
 type nearbyAnswer struct {
 	Stores []struct {
 		ID        string
@@ -63,7 +63,7 @@ func (n *testNode) nearby(t testing.TB, pairs ...string) nearbyAnswer {
 	return a
 }
 
-// haversine is the distance by the textbook, for comparison.
+// haversine is the textbook distance formula, for comparison.
 func haversine(lat1, lng1, lat2, lng2 float64) float64 {
 	rad := func(d float64) float64 { return d * math.Pi / 180 }
 	sin2 := func(x float64) float64 { return math.Sin(x/2) * math.Sin(x/2) }
@@ -71,7 +71,7 @@ func haversine(lat1, lng1, lat2, lng2 float64) float64 {
 	return 2 * 6_371_008.8 * math.Asin(math.Min(1, math.Sqrt(h)))
 }
 
-// someStores are count stores near and far, some at the very same place.
+// someStores returns count stores near and far, some at the same point.
 func someStores(count int) []shortline.Store {
 	random := rand.New(rand.NewPCG(1, 2))
 	stores := make([]shortline.Store, count)
@@ -97,7 +97,7 @@ func someStores(count int) []shortline.Store {
 		func(a, b shortline.Store) bool { return a.ID == b.ID })
 }
 
-// around sorts stores as an answer must have them and leaves out those beyond the radius.
+// around returns the stores within the radius, in response order.
 func around(stores []shortline.Store, lat, lng, radius float64) []shortline.Store {
 	d := func(s shortline.Store) float64 { return haversine(lat, lng, s.Lat, s.Lng) }
 	in := slices.DeleteFunc(slices.Clone(stores), func(s shortline.Store) bool { return d(s) > radius })
@@ -184,7 +184,7 @@ func TestNearbyOrder(t *testing.T) {
 	})
 }
 
-// detailed makes three stores in a row that differ in what filters look at.
+// detailed creates three stores in a row that differ in their filter attributes.
 func detailed(t *testing.T, n *testNode) {
 	n.put(t, shortline.Store{ID: "a", Name: "Ä \"quoted\" <b>\u2028x", Brand: "Bean & Co", Lat: 10, Lng: 20,
 		Timezone: "Europe/London", Hours: "Mo-Fr 08:00-18:00",
@@ -287,8 +287,8 @@ func TestNearbyFilters(t *testing.T) {
 	})
 }
 
-// TestNearbyPages pages through the whole Earth while stores come and go: each store that stays comes exactly once, in
-// order, and none twice.
+// TestNearbyPages pages through the whole Earth while stores are added and deleted. Each store that stays must appear,
+// in order, and no store may appear twice.
 func TestNearbyPages(t *testing.T) {
 	n := newTestNode(t)
 	stay := someStores(120)
@@ -331,7 +331,7 @@ func TestNearbyPages(t *testing.T) {
 		cursor = *a.NextCursor
 		n.put(t, moving[random.IntN(len(moving))])
 		n.write(t, http.MethodDelete, "/v1/stores/"+string(moving[random.IntN(len(moving))].ID), "")
-		if page%3 == 0 { // the very store that the cursor stands at
+		if page%3 == 0 { // the store that the cursor points to
 			gone := a.Stores[len(a.Stores)-1]
 			if strings.HasPrefix(gone.ID, "moving") {
 				n.write(t, http.MethodDelete, "/v1/stores/"+gone.ID, "")
@@ -360,6 +360,6 @@ func TestNearbyCursorOfAnotherQuery(t *testing.T) {
 			t.Errorf("%s: the fields at fault are %v", c, p.fields())
 		}
 	}
-	// What does not change the order may differ from page to page, and so may the way to write the same.
+	// Parameters that do not affect the order may differ between pages. So may the spelling of a value.
 	n.get(t, base+"&lat=51.50&lng=.25&radius=100000&limit=7&fields=id&consistency=strong").want(t, 200)
 }

@@ -21,15 +21,15 @@ import (
 	"github.com/shortline/shortline/replication"
 )
 
-// Headers of our own.
+// Shortline's own headers.
 const (
 	headerRegion    = "Shortline-Region"
 	headerToken     = "Shortline-Token"
 	headerRequestID = "X-Request-Id"
 )
 
-// observe is the middleware around every request: it names the region and the request, turns errors and panics into
-// problems, and measures rate, errors and duration by route.
+// observe is the middleware around every request. It sets the region and request id headers and turns errors and panics
+// into problems. It measures rate, errors and duration by route.
 func (s *Server) observe(next echo.HandlerFunc) echo.HandlerFunc {
 	return func(c echo.Context) error {
 		start := time.Now()
@@ -73,7 +73,7 @@ func (s *Server) guarded(c echo.Context, next echo.HandlerFunc) (err error) {
 
 func (s *Server) fail(c echo.Context, id string, err error) {
 	r := c.Request()
-	if errors.Is(err, context.Canceled) && r.Context().Err() != nil { // nobody is there to read an answer
+	if errors.Is(err, context.Canceled) && r.Context().Err() != nil { // the client has gone
 		c.Response().Status = 499
 		return
 	}
@@ -90,7 +90,7 @@ func (s *Server) fail(c echo.Context, id string, err error) {
 	}
 }
 
-// requestPrefix tells this process's request ids apart from any other's.
+// requestPrefix distinguishes this process's request ids from those of others.
 var requestPrefix = sync.OnceValue(func() string {
 	var b [6]byte
 	_, _ = rand.Read(b[:])
@@ -99,7 +99,7 @@ var requestPrefix = sync.OnceValue(func() string {
 
 var requestCounter atomic.Uint64
 
-// requestID returns the caller's id, if it is one that can stand in a log, or a new one, as a header value.
+// requestID returns the caller's id if it is safe to log, or else a new one, as a header value.
 func requestID(h http.Header) []string {
 	if given := h[headerRequestID]; len(given) == 1 && len(given[0]) > 0 && len(given[0]) <= 128 &&
 		strings.IndexFunc(given[0], notIDRune) < 0 {
@@ -112,14 +112,14 @@ func requestID(h http.Header) []string {
 
 func notIDRune(r rune) bool { return r <= ' ' || r > '~' }
 
-// metrics are the RED metrics by route and what the catalog holds.
+// metrics holds the RED metrics by route and the catalog's gauges.
 type metrics struct {
 	requests *prometheus.CounterVec
 	seconds  *prometheus.HistogramVec
 	inFlight atomic.Int64
 	answered atomic.Uint64
 	waits    *prometheus.HistogramVec
-	// series remembers the two metrics of a (method, route, status), so that a request does not look labels up.
+	// series caches the two metrics of each (method, route, status), to save a label lookup per request.
 	series sync.Map // seriesKey -> *series
 }
 
@@ -136,12 +136,12 @@ type series struct {
 func newMetrics(r prometheus.Registerer, catalog *Catalog) *metrics {
 	m := &metrics{
 		requests: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "shortline_http_requests_total", Help: "Requests answered, by route and status."},
-			[]string{"method", "route", "code"}),
+			Name: "shortline_http_requests_total", Help: "Requests answered, by route and status.",
+		}, []string{"method", "route", "code"}),
 		seconds: prometheus.NewHistogramVec(prometheus.HistogramOpts{
 			Name: "shortline_http_request_seconds", Help: "Time to answer, by route.",
-			Buckets: []float64{.0001, .00025, .0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10}},
-			[]string{"method", "route"}),
+			Buckets: []float64{.0001, .00025, .0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10},
+		}, []string{"method", "route"}),
 	}
 	m.waits = prometheus.NewHistogramVec(prometheus.HistogramOpts{
 		Name: "shortline_read_wait_seconds", Help: "How long reads waited for memory to have what their token or " +
@@ -190,7 +190,7 @@ func (m *metrics) waited(err error, d time.Duration) {
 	m.waits.WithLabelValues(result).Observe(d.Seconds())
 }
 
-// done counts one request. A path that no route has is counted under one name, and so are odd methods: labels are bounded.
+// done counts one request. Unknown paths share one label value, and so do unusual methods. That bounds the labels.
 func (m *metrics) done(method, route string, status int, d time.Duration) {
 	if route == "" {
 		route = "none"

@@ -27,7 +27,7 @@ const (
 	maxTagFilters            = 8
 )
 
-// given tells which of the parameters that a call has were sent.
+// given records which of an endpoint's parameters were sent.
 type given struct {
 	known []string
 	bits  uint32
@@ -35,7 +35,7 @@ type given struct {
 
 func (g given) has(name string) bool { return g.bits&(1<<slices.Index(g.known, name)) != 0 }
 
-// require refuses a query that lacks the parameter; what says what it is.
+// require rejects a query that lacks the parameter. what describes the parameter.
 func (g given) require(name, what string) error {
 	if g.has(name) {
 		return nil
@@ -50,8 +50,8 @@ func (g given) place(p geo.Point) error {
 		shortline.CheckCoordinates("lat", p.Lat, "lng", p.Lng))
 }
 
-// parameters calls set with every parameter of a raw query, in order, decoded. It refuses those that are not known, and
-// those that come again, save the one named many. It goes on after a fault, and the error names all of them.
+// parameters calls set with each decoded parameter of a raw query, in order. It rejects unknown and repeated
+// parameters. Only the one named by many may repeat. It continues after a fault, so the error lists all faults.
 func parameters(raw string, known []string, many string, set func(name, value string) error) (given, error) {
 	g := given{known: known}
 	err := eachParameter(raw, func(name, value string) error {
@@ -70,8 +70,8 @@ func parameters(raw string, known []string, many string, set func(name, value st
 	return g, err
 }
 
-// eachParameter is parameters for whatever is sent. It goes without the map that net/url would make, because nearby is
-// asked more often than everything else together.
+// eachParameter is like parameters but accepts any name. It avoids the map that net/url would build, because nearby
+// gets more requests than all other routes together.
 func eachParameter(raw string, set func(name, value string) error) error {
 	var faults []error
 	for raw != "" && len(faults) < maxFaults {
@@ -108,7 +108,7 @@ func unescape(s string) (string, error) {
 	return url.QueryUnescape(s)
 }
 
-// clip shortens what a client sent to what can be quoted back.
+// clip shortens client input so that a response can quote it.
 func clip(s string) string {
 	if len(s) > 40 {
 		return strings.ToValidUTF8(s[:40], "") + "…"
@@ -132,7 +132,7 @@ func noParameters(raw string) error {
 	return err
 }
 
-// bare is the middleware of calls without parameters.
+// bare is the middleware for routes without parameters.
 func bare(next echo.HandlerFunc) echo.HandlerFunc {
 	return func(c echo.Context) error {
 		if err := noParameters(c.Request().URL.RawQuery); err != nil {
@@ -166,7 +166,7 @@ func parseWhole(name, value string, low, high int) (int, error) {
 	return n, nil
 }
 
-// ranking is the order that nearby answers in.
+// ranking is the sort order of nearby.
 type ranking uint8
 
 const (
@@ -178,11 +178,11 @@ const (
 var rankingNames = map[string]ranking{"distance": byDistance, "wait": byWait, "fastest": byFastest}
 
 const (
-	// defaultSpeed is that of somebody who walks, in metres a second.
+	// defaultSpeed is walking speed, in metres per second.
 	defaultSpeed = 1.4
 	minSpeed     = 0.1
 	maxSpeed     = 100
-	// farthestAt is how far ahead nearby can be asked for.
+	// farthestAt is how far in the future the parameter at may be.
 	farthestAt = 14 * 24 * time.Hour
 )
 
@@ -190,13 +190,13 @@ const (
 var nearbyParameters = []string{"lat", "lng", "radius", "limit", "sort", "open_now", "closed", "max_wait", "tag",
 	"brand", "cursor", "fields", "consistency", "at", "speed"}
 
-// nearbyQuery is a GET /v1/nearby as asked.
+// nearbyQuery is the parsed query of GET /v1/nearby.
 type nearbyQuery struct {
 	at        geo.Point
 	radius    geo.Metres
 	limit     int
-	openNow   bool // those that are known to be open
-	notClosed bool // and those of which nobody can tell
+	openNow   bool // only stores known to be open
+	notClosed bool // only stores that are open or whose state is unknown
 	maxWait   int  // seconds; -1: any
 	tags      []string
 	brand     string // in lower case; empty: any
@@ -285,7 +285,7 @@ func parseNumber(name, value string) (float64, error) {
 	return v + 0, nil
 }
 
-// notDecimal tells whether a number that strconv can read is written in a way of Go's: 0x1p-2 or 1_000.
+// notDecimal reports whether a number that strconv accepts uses Go-only syntax, such as 0x1p-2 or 1_000.
 func notDecimal(s string) bool {
 	for i := range len(s) {
 		if c := s[i] | 0x20; c == 'x' || c == 'p' || s[i] == '_' {
@@ -346,7 +346,7 @@ const (
 	fieldQueue
 	fieldLast
 	firstExtra                  // and the other extraNames
-	allFields  = firstExtra - 1 // of an answer without fields=
+	allFields  = firstExtra - 1 // the default without fields=
 )
 
 var fieldNames = append([]string{"id", "name", "lat", "lng", "distance_m", "address", "open", "opens_at", "closes_at",
@@ -365,8 +365,8 @@ func parseFields(value string) (fieldMask, error) {
 	return mask, nil
 }
 
-// fingerprint tells queries apart whose answers are ordered or filtered in another way; limit, fields and consistency may
-// change from page to page.
+// fingerprint distinguishes queries that differ in order or filters. limit, fields and consistency may change between
+// pages.
 func (q *nearbyQuery) fingerprint() uint64 {
 	h := fnv.New64a()
 	var b [8]byte
@@ -380,13 +380,13 @@ func (q *nearbyQuery) fingerprint() uint64 {
 	for _, t := range q.tags {
 		_, _ = h.Write([]byte("\x00" + t))
 	}
-	if q.notClosed { // a node that does not know it gives the same cursors otherwise
+	if q.notClosed { // only if set, so that other cursors match those of nodes without this filter
 		_, _ = h.Write([]byte("\x00\x00"))
 	}
 	return h.Sum64()
 }
 
-// cursor is the place after which a page of nearby begins: what the last hit was ranked by, its distance, exactly, and its id.
+// cursor marks where the next page of nearby begins. It holds the last hit's sort key, exact distance and id.
 type cursor struct {
 	query uint64 // the fingerprint of the query that it belongs to
 	key   float64
@@ -412,7 +412,7 @@ func (c cursor) appendTo(to []byte) []byte {
 
 func parseCursor(s string) (cursor, error) {
 	bad := malformed("cursor", "is not a cursor; send next_cursor of the page before just as it was received")
-	if len(s) > 130 || strings.ContainsAny(s, "\r\n") { // base64 would overlook line ends
+	if len(s) > 130 || strings.ContainsAny(s, "\r\n") { // base64 would ignore line breaks
 		return cursor{}, bad
 	}
 	b, err := base64.RawURLEncoding.Strict().DecodeString(s)

@@ -21,8 +21,9 @@ const (
 	clientKeyLife = 24 * time.Hour
 )
 
-// QueueState is the line of one store: the last report, and what that and the hour say of now. Where nothing was reported, or taken back, all that
-// is of the report is null. The waits are null where nothing can be said, and while the store is closed.
+// QueueState is the line of one store: the last report and the wait expected now, from that report and the hour. The
+// report's fields are null if there is no report or it was withdrawn. The waits are null if they are unknown or the
+// store is closed.
 type QueueState struct {
 	ID        shortline.StoreID `json:"id" doc:"The store's id"`
 	Length    *int              `json:"length" nullable:"true" minimum:"0" maximum:"1000000" doc:"People waiting, as last reported"`
@@ -32,13 +33,13 @@ type QueueState struct {
 	Basis     *string           `json:"basis" nullable:"true" doc:"What the waits rest on: report, report_and_usual (what is left of an old report, and what is usual at this hour), or usual"`
 	UpdatedAt *time.Time        `json:"updated_at" nullable:"true" doc:"When the length was observed"`
 	AgeS      *int64            `json:"age_s" nullable:"true" doc:"Seconds since then"`
-	// ReportedWaitS is there where it was reported.
+	// ReportedWaitS is set only if a wait was reported.
 	ReportedWaitS *int       `json:"reported_wait_s,omitempty" doc:"The wait that was reported, where that and no length was; the length is then worked out from it"`
 	ClosedUntil   *time.Time `json:"closed_until,omitempty" doc:"The store has said that it takes nobody until then; absent otherwise"`
 	ClosesFirst   bool       `json:"closes_first,omitempty" doc:"The store closes before somebody who joins would be served; absent otherwise"`
 }
 
-// queueState tells of a store's line from the queue that it has, or is about to have in memory.
+// queueState describes a store's line from q, which may not be in memory yet.
 func queueState(id shortline.StoreID, sl *slot, a *attrs, q liveQueue, now time.Time) QueueState {
 	state := QueueState{ID: id}
 	if q.known() {
@@ -59,7 +60,7 @@ func queueState(id shortline.StoreID, sl *slot, a *attrs, q liveQueue, now time.
 	return state
 }
 
-// QueueAnswer is the answer to one queue update: the queue as it is now, and how the update fared.
+// QueueAnswer is the response to one queue update: the current queue and the update's outcome.
 type QueueAnswer struct {
 	QueueState
 	Applied bool   `json:"applied" doc:"Whether this update changed the stored queue"`
@@ -67,7 +68,8 @@ type QueueAnswer struct {
 	Clamped bool   `json:"clamped" doc:"Whether the result was outside 0 to 1,000,000 and was brought back into it"`
 }
 
-// queueAnswer tells of the queue as the transaction left it, which memory may not have yet, with what memory knows beside it.
+// queueAnswer describes the queue as the transaction left it. Memory may not have that queue yet, but supplies the
+// other facts.
 func (s *Server) queueAnswer(id shortline.StoreID, item replication.ItemResult, at time.Time) QueueAnswer {
 	r := item.Queue
 	var with slot
@@ -120,7 +122,7 @@ type ReportedLength struct {
 	Null   bool
 }
 
-// UnmarshalJSON tells null from a member that is absent.
+// UnmarshalJSON distinguishes null from an absent member.
 func (l *ReportedLength) UnmarshalJSON(b []byte) error {
 	l.Null = string(b) == "null"
 	return json.Unmarshal(b, &l.People)
@@ -139,13 +141,13 @@ func parseTime(name, value string) (time.Time, error) {
 	if err != nil {
 		return at, invalid(name, "%q is not a time in RFC 3339, such as 2026-11-23T09:00:00Z", clip(value))
 	}
-	if at.IsZero() { // that stands for none
+	if at.IsZero() { // the zero time means none
 		return at, invalid(name, "the year 1 is not between 1970 and 2200")
 	}
 	return at, nil
 }
 
-// update reads one update. endOfDay tells when the day of a store ends.
+// update parses one update. endOfDay returns when a store's day ends.
 func (b QueueBody) update(
 	id shortline.StoreID, endOfDay func(shortline.StoreID) time.Time,
 ) (u shortline.QueueUpdate, err error) {
@@ -164,7 +166,8 @@ func (b QueueBody) update(
 	return u, joinFaults(err, badUntil, u.Validate())
 }
 
-// endOfDay is when today is over at a store: at midnight on its clock, or when it closes, if it is open then.
+// endOfDay returns when a store's day ends: at local midnight, or at closing time if it is still open then and closes
+// within 12 hours.
 func (s *Server) endOfDay(id shortline.StoreID) time.Time {
 	a := new(attrs)
 	if st := s.catalog.current.Load(); st != nil {
@@ -217,7 +220,7 @@ func markReplay(c echo.Context, res replication.Result) {
 	}
 }
 
-// idempotency reads the header Idempotency-Key; nil where there is none.
+// idempotency reads the Idempotency-Key header. It returns nil if there is none.
 func idempotency(r *http.Request, key *shortline.Key, body []byte) (*replication.Idempotency, error) {
 	values := r.Header["Idempotency-Key"]
 	if len(values) == 0 {
@@ -225,8 +228,8 @@ func idempotency(r *http.Request, key *shortline.Key, body []byte) (*replication
 	}
 	text := values[0]
 	if len(values) > 1 || len(text) == 0 || len(text) > 255 || strings.IndexFunc(text, notIDRune) >= 0 {
-		return nil,
-			malformed("Idempotency-Key", "must be one text of 1 to 255 printable ASCII characters without blanks")
+		return nil, malformed("Idempotency-Key",
+			"must be one text of 1 to 255 printable ASCII characters without blanks")
 	}
 	return &replication.Idempotency{
 		Scope: string(key.ID) + " " + r.Method + " " + r.URL.Path, Key: text, BodyHash: bodyHash(body),
@@ -266,7 +269,7 @@ type storeReport struct {
 	QueueBody
 }
 
-// postQueues answers POST /v1/queues. One update that is refused does not touch its neighbours.
+// postQueues answers POST /v1/queues. A rejected update does not affect the others.
 func (s *Server) postQueues(c echo.Context) error {
 	r := c.Request()
 	key, err := s.allow(r, shortline.ScopeQueueWrite)
@@ -287,7 +290,7 @@ func (s *Server) postQueues(c echo.Context) error {
 	}
 	results := make([]QueuesResult, len(in.Updates))
 	write := replication.Write{Idempotency: idem}
-	var of []int // the update that each item is of
+	var of []int // the index of each item's update
 	for i, u := range in.Updates {
 		results[i].ID = shortline.StoreID(clip(string(u.ID)))
 		update, err := u.update(u.ID, s.endOfDay)

@@ -40,7 +40,7 @@ func TestFormReports(t *testing.T) {
 			t.Errorf("%.50q: %d %s, want %d with %s", c.body, rep.status, rep.body, c.status, c.has)
 		}
 	}
-	n.do(t, "POST", queue, "length=1", bearer(till), form).want(t, 200) // as the document has it
+	n.do(t, "POST", queue, "length=1", bearer(till), form).want(t, 200) // as documented
 	n.do(t, "POST", queue, "length=1&key="+till, form, lenientRequest).want(t, 200)
 	n.do(t, "POST", queue, "length=1", form).want(t, 401)
 	n.do(t, "POST", "/v1/stores/b/queue", "length=1&key="+till, form).want(t, 403)

@@ -5,10 +5,10 @@ import (
 	"time"
 )
 
-// jsonText is an answer that can write itself: encoding/json reads through again what a value has written.
+// jsonText is a response that encodes itself. It bypasses encoding/json, which rescans a marshaler's output.
 type jsonText interface{ appendTo([]byte) []byte }
 
-// appendTo appends the answer as encoding/json would, for a request may have a thousand of them.
+// appendTo appends the same text as encoding/json, but faster. One request may need a thousand of these.
 func (a *QueueAnswer) appendTo(b []byte) []byte {
 	b = append(append(append(b, `{"id":"`...), a.ID...), '"') // an id needs no escapes
 	b = appendNumber(append(b, `,"length":`...), a.Length)

@@ -8,7 +8,7 @@ import (
 	"github.com/shortline/shortline"
 )
 
-// The answers that write themselves write what encoding/json would.
+// Responses that encode themselves produce the same text as encoding/json.
 func TestQueueAnswersAsText(t *testing.T) {
 	now := time.Date(2026, 11, 30, 9, 0, 0, 0, time.UTC)
 	var all QueuesAnswer

@@ -164,8 +164,11 @@ func TestManyQueues(t *testing.T) {
 	var got struct{ Results []queueAnswer }
 	n.write(t,
 		"POST", "/v1/queues",
-		`{"updates":[{"id":"a","length":4},{"id":"none","length":1},{"id":"a","delta":-5},{"id":"b"},{"id":"b","length":1,"delta":1},
-		{"id":"b!","length":1},{"id":"b","length":-1},{"id":"b","length":1,"observed_at":"today"},{"id":"b","length":2,"observed_at":"2020-01-01T00:00:00Z"},{"length":1}]}`, lenientRequest).want(t, 200).json(t, &got)
+		`{"updates":[{"id":"a","length":4},{"id":"none","length":1},{"id":"a","delta":-5},
+		{"id":"b"},{"id":"b","length":1,"delta":1},
+		{"id":"b!","length":1},{"id":"b","length":-1},{"id":"b","length":1,"observed_at":"today"},
+		{"id":"b","length":2,"observed_at":"2020-01-01T00:00:00Z"},{"length":1}]}`,
+		lenientRequest).want(t, 200).json(t, &got)
 	for i, want := range []struct {
 		id     string
 		status int
@@ -220,7 +223,7 @@ func TestManyQueues(t *testing.T) {
 	})
 }
 
-// With many reports under way memory is not waited for; a lone one is answered when its node shows it.
+// With many reports in flight, responses do not wait for memory. A lone report is answered once its node shows it.
 func TestReportsWaitForMemoryWhenFew(t *testing.T) {
 	n := newTestNode(t, func(s *nodeSetup) { s.edge.SessionWait = time.Minute })
 	n.put(t, shortline.Store{ID: "a", Name: "A", Lat: 1, Lng: 1})
@@ -261,11 +264,11 @@ func TestReportsWaitForMemoryWhenFew(t *testing.T) {
 	n.store.changes.set(polls.pass)
 	<-polls.entered
 	go report()
-	n.metricsWith(t, fmt.Sprintf("shortline_store_commit_items_sum %d", under+2)) // the store, those before, and this one
+	n.metricsWith(t, fmt.Sprintf("shortline_store_commit_items_sum %d", under+2)) // store + earlier reports + this one
 	select {
 	case rep := <-answers:
 		t.Errorf("a lone report was answered %d before memory has it", rep.status)
-	case <-time.After(20 * time.Millisecond): // a bound on how long a fault is looked for, not on the code
+	case <-time.After(20 * time.Millisecond): // how long to watch for a fault; not a timing requirement
 	}
 	n.store.changes.set(nil)
 	close(polls.open)

@@ -15,7 +15,7 @@ const (
 	aboutReplay = "`true` where this is the answer to an earlier request with the same Idempotency-Key"
 )
 
-// publicRoutes are the calls of the public port.
+// publicRoutes returns the routes of the public port.
 func (s *Server) publicRoutes() []route {
 	return []route{
 		{http.MethodGet, "/v1/nearby", s.nearby, operation{
@@ -89,10 +89,9 @@ func (s *Server) publicRoutes() []route {
 		{http.MethodGet, "/v1/stores/:id/stats", s.getStats, operation{
 			id: "getStats", tag: "Insight", summary: "What a store's queue usually is",
 			params: []*huma.Param{consistencyParam()},
-			description: "A profile of the 168 hours of the week on the store's own clock, " +
-				"made of its reports of the " +
-				"last twelve weeks. Waits are of somebody who joins then: the mean, and the time that nine of ten " +
-				"waits are shorter than.",
+			description: "A profile of the 168 hours of the week on the store's own clock, made of its reports of " +
+				"the last twelve weeks. Waits are of somebody who joins then: the mean, and the time that nine of " +
+				"ten waits are shorter than.",
 			answer: StatsAnswer{}, token: true, headers: map[string]string{"Cache-Control": aboutAge},
 			problems: []problemKind{kindMalformed, kindInvalid, kindUnauthorized, kindForbidden, kindNotFound,
 				kindTokenLost, kindNotReady, kindBehind, kindStoreUnavailable}}},
@@ -170,7 +169,7 @@ func (s *Server) publicRoutes() []route {
 	}
 }
 
-// adminRoutes are the calls under /admin/v1/, each behind guard.
+// adminRoutes returns the routes under /admin/v1/, each guarded by let.
 func (s *Server) adminRoutes(let echo.MiddlewareFunc) []route {
 	guard := func(next echo.HandlerFunc) echo.HandlerFunc { return s.audited(let(next)) }
 	return append(append(s.operateRoutes(guard), s.explainRoutes(guard)...), []route{
@@ -194,7 +193,7 @@ func (s *Server) adminRoutes(let echo.MiddlewareFunc) []route {
 	}...)
 }
 
-// writeProblems are the problems that every write may meet, and more.
+// writeProblems returns the problems that any write can have, plus more.
 func writeProblems(more ...problemKind) []problemKind {
 	return append([]problemKind{kindMalformed, kindInvalid, kindNotReady, kindOverloaded, kindStoreUnavailable,
 		kindUnknown}, more...)

@@ -13,21 +13,22 @@ import (
 )
 
 const (
-	// changeHorizon is how far ahead answers tell when a store opens or closes.
+	// changeHorizon is how far ahead responses show a store's next opening or closing.
 	changeHorizon = 14 * 24 * time.Hour
-	// changeAge is for how long it is remembered that nothing changes within the horizon.
+	// changeAge is how long the result "no change within the horizon" is cached.
 	changeAge = time.Hour
 )
 
-// schedule tells whether stores of the same hours, time zone and calendar are open, and till when. It remembers the answers.
+// schedule computes whether stores are open, and until when. Stores with the same hours, time zone and calendar share
+// one. It caches the result.
 type schedule struct {
 	hours    *shortline.Hours
 	loc      *time.Location
-	calendar shortline.Almanac // nil: nothing is known, or asked
+	calendar shortline.Almanac // nil if unknown or not needed
 	told     atomic.Pointer[opening]
 }
 
-// newSchedule returns nil where it cannot be told whether a store is open: without a time zone, unless it is always open.
+// newSchedule returns nil if the open state cannot be known: the store has no time zone and is not always open.
 func newSchedule(hours *shortline.Hours, zone string, calendar shortline.Almanac) *schedule {
 	loc, err := shortline.LoadTimezone(zone)
 	if err != nil {
@@ -39,11 +40,11 @@ func newSchedule(hours *shortline.Hours, zone string, calendar shortline.Almanac
 	return &schedule{hours: hours, loc: loc, calendar: calendar}
 }
 
-// readZones has the map of time zones read for the first store that gives no zone. That takes a third of a second, in which
-// memory would take over no change, so it is done before the store is written.
+// readZones loads the time zone map for the first store without a zone. Loading takes a third of a second and would
+// stall the feed, so it is done before the store is written.
 func readZones(store *shortline.Store) { almanac.ZoneOf(store) }
 
-// scheduleOf is the schedule of one store, nil where it is not known.
+// scheduleOf returns the schedule of one store, or nil if it is unknown.
 func scheduleOf(store *shortline.Store) *schedule {
 	hours, err := shortline.ParseHours(store.Hours)
 	if err != nil || store.Hours == "" {
@@ -57,8 +58,9 @@ func scheduleOf(store *shortline.Store) *schedule {
 	return s
 }
 
-// calendarOf is what the hours ask about the place of a store: its holidays, and for few the sun. Stores with the same key
-// share it, and those that ask for the sun within some kilometres, which is less than a minute.
+// calendarOf returns what the hours need to know about a store's location: its holidays and, rarely, the sun times.
+// Stores with the same key share a calendar. Sun times are shared within a few kilometres, where they differ by less
+// than a minute.
 func (s *schedule) calendarOf(store *shortline.Store) (calendar shortline.Almanac, key string) {
 	calendar, key = almanac.Of(store)
 	if !s.hours.AsksSun() {
@@ -68,13 +70,13 @@ func (s *schedule) calendarOf(store *shortline.Store) (calendar shortline.Almana
 	return almanac.WithSun(calendar, lat, lng, s.loc), fmt.Sprintf("%s %.1f %.1f", key, lat, lng)
 }
 
-// stateAt tells whether the stores are open at a time, worked out anew.
+// stateAt computes whether the stores are open at t, without the cache.
 func (s *schedule) stateAt(t time.Time) shortline.OpenState {
 	return s.hours.StateAt(t.In(s.loc), s.calendar)
 }
 
-// usuallyOpen tells whether the stores are open in the middle of an hour of the week: in one of the next three at least, for two may be holidays. now has
-// the clock that the hour is of. nil: not known.
+// usuallyOpen reports whether the stores are open in the middle of an hour of the week. One of the next three weeks is
+// enough, because two may have a holiday. The hour is in the time zone of now. The result is nil if unknown.
 func (s *schedule) usuallyOpen(slot insight.Slot, now time.Time) *bool {
 	if s == nil {
 		return nil
@@ -92,19 +94,19 @@ func (s *schedule) usuallyOpen(slot insight.Slot, now time.Time) *bool {
 	return ptr(false)
 }
 
-// opening is what answers say of a schedule from one change to the next.
+// opening is a schedule's state from one change to the next, as responses show it.
 type opening struct {
 	from, until       int64 // seconds since 1970
 	state             shortline.OpenState
 	opensAt, closesAt time.Time // zero: none, or not known
-	// The values of the members open, opens_at and closes_at, and all that follows the name of the first one.
+	// These are the JSON values of open, opens_at and closes_at. all is the whole text after the name "open".
 	open, opens, closes, all string
 }
 
-// unknownOpening is that of a store whose schedule is not known.
+// unknownOpening is the opening of a store with an unknown schedule.
 var unknownOpening = newOpening(shortline.OpenUnknown, time.Time{}, time.Time{})
 
-// opening returns what answers say now.
+// opening returns the current opening.
 func (s *schedule) opening(now time.Time) *opening {
 	if s == nil {
 		return unknownOpening
@@ -118,7 +120,7 @@ func (s *schedule) opening(now time.Time) *opening {
 	return o
 }
 
-// openingAt is opening for any time, worked out anew.
+// openingAt computes the opening at any time, without the cache.
 func (s *schedule) openingAt(t time.Time) *opening {
 	if s == nil {
 		return unknownOpening
@@ -130,7 +132,7 @@ func (s *schedule) openingAt(t time.Time) *opening {
 	if ok {
 		until = at
 	}
-	if far := t.Add(changeHorizon); ok && at.After(far) { // until then nothing is told of it
+	if far := t.Add(changeHorizon); ok && at.After(far) { // hide the change until it is within the horizon
 		until, ok = at.Add(-changeHorizon), false
 	}
 	var opensAt, closesAt time.Time
@@ -169,7 +171,7 @@ const (
 	textClosesAt = `,"closes_at":`
 )
 
-// appendInstant writes a time with its own offset, null for none.
+// appendInstant writes a time with its own offset, or null for the zero time.
 func appendInstant(b []byte, t time.Time) []byte {
 	if t.IsZero() {
 		return append(b, "null"...)
@@ -177,7 +179,7 @@ func appendInstant(b []byte, t time.Time) []byte {
 	return append(t.AppendFormat(append(b, '"'), time.RFC3339), '"')
 }
 
-// internAttrs returns what is kept of a store for searches. Stores that are alike share it.
+// internAttrs returns a store's attributes for searches. Stores with equal attributes share them.
 func (s *state) internAttrs(store *shortline.Store) *attrs {
 	zone, _ := almanac.ZoneOf(store)
 	key := fmt.Sprintf("%s\x00%s\x00%s\x00%v\x00%s",

@@ -6,11 +6,11 @@ import (
 
 var (
 	noSniff = []string{"nosniff"}
-	onlyTLS = []string{"max-age=31536000"} // a year; subdomains are not ours to decide on
+	onlyTLS = []string{"max-age=31536000"} // a year; subdomains are left to their owners
 )
 
-// secure is the middleware that keeps a browser from making more of an answer than it is, and from coming without TLS where it came with it.
-// What a page may load and do is said by the policies of the pages.
+// secure is the middleware that sets security headers. They stop a browser from reinterpreting a response and from
+// downgrading from TLS. The pages' own policies say what a page may load and do.
 func (s *Server) secure(next echo.HandlerFunc) echo.HandlerFunc {
 	return func(c echo.Context) error {
 		h := c.Response().Header()

@@ -28,43 +28,46 @@ import (
 	"github.com/shortline/shortline/replication"
 )
 
-// Config sets up a Server. Its zero value works.
+// Config configures a Server. Its zero value works. Defaults are in parentheses.
 type Config struct {
 	// Region is the name of the region that this node is in ("local").
 	Region string
-	// Version is that of the program, for the OpenAPI document.
+	// Version is the program's version, for the OpenAPI document.
 	Version string
 	// WriteHold bounds how long a write may wait to become durable (10 s).
 	WriteHold time.Duration
-	// SessionWait bounds how long a read waits for its token or for strong consistency (2 s). While the primary cannot be asked, as
-	// it is being moved, reads wait as long as writes are held.
+	// SessionWait bounds how long a read waits for its token or for strong consistency (2 s). While the primary is
+	// moving and cannot be reached, reads wait as long as writes are held.
 	SessionWait time.Duration
 	// ReadLimit bounds one nearby search (2 s).
 	ReadLimit time.Duration
-	// RequireKeyForReads asks for the scope read on reads too.
+	// RequireKeyForReads makes reads require a key with the read scope.
 	RequireKeyForReads bool
 	// NoPublicAdmin removes /admin/v1/ from the public port.
 	NoPublicAdmin bool
 	// DetailsBytes bounds the store details kept in memory (256 MiB).
 	DetailsBytes int
-	// HeaderTimeout bounds the time in which a request's headers come (10 s), BodyTimeout that of the whole request (30 s), but for imports.
+	// HeaderTimeout bounds the time to read a request's headers (10 s). BodyTimeout bounds the time to read the whole
+	// request (30 s), except for imports.
 	HeaderTimeout, BodyTimeout time.Duration
-	// ShutdownTimeout is how long requests under way may take to finish when the node stops (10 s).
+	// ShutdownTimeout is how long requests in flight may take to finish when the node stops (10 s).
 	ShutdownTimeout time.Duration
-	// Connections bounds those of the public port that are open at a time (three quarters of the files that the process may open),
-	// ConnectionsPerAddress those from one address that is neither loopback nor a trusted proxy (1000). Negative: no limit.
+	// Connections bounds the open connections of the public port (three quarters of the open file limit).
+	// ConnectionsPerAddress bounds those from one address (1000), except loopback and trusted proxies. A negative value
+	// means no limit.
 	Connections, ConnectionsPerAddress int
-	// RateAddress is how many requests a second one address may send on average (100), RateKey one API key (1000); ten seconds' worth may come
-	// at once. Addresses of loopback are not counted. Negative: no limit.
+	// RateAddress is the mean number of requests per second allowed for one address (100). RateKey is the same for one
+	// API key (1000). A burst may use ten seconds' worth. Loopback addresses are not counted. A negative value means no
+	// limit.
 	RateAddress, RateKey float64
-	// KeyUses is how often it is written down which API keys were used (1 min).
+	// KeyUses is how often the node records which API keys were used (1 min).
 	KeyUses time.Duration
 	// Live bounds live updates.
 	Live LiveConfig
-	// Steer says where the node is and how it leads clients to other regions.
+	// Steer says where the node is and how it steers clients to other regions.
 	Steer SteerConfig
-	// RelayKeys are secrets that all nodes have. The first signs reads that are passed on, and all are accepted.
-	// Without them such reads count against the rate limit of the node that passed them on.
+	// RelayKeys are secrets that all nodes share. The first signs relayed reads, and all are accepted. Without them,
+	// such reads count against the rate limit of the relaying node.
 	RelayKeys []string
 }
 
@@ -74,9 +77,11 @@ func (c *Config) Validate() error {
 	for _, d := range []struct {
 		name  string
 		value time.Duration
-	}{{"write-hold", c.WriteHold}, {"session-wait", c.SessionWait}, {"read-limit", c.ReadLimit},
+	}{
+		{"write-hold", c.WriteHold}, {"session-wait", c.SessionWait}, {"read-limit", c.ReadLimit},
 		{"shutdown-timeout", c.ShutdownTimeout}, {"header-timeout", c.HeaderTimeout}, {"body-timeout", c.BodyTimeout},
-		{"key-uses", c.KeyUses}} {
+		{"key-uses", c.KeyUses},
+	} {
 		if d.value < 0 {
 			faults = append(faults, fmt.Errorf("%s: %v is negative", d.name, d.value))
 		}
@@ -116,7 +121,7 @@ func (c *Config) defaults() {
 	c.Live.defaults()
 }
 
-// Follower keeps memory in step with the database and tells how far it is; *replication.Feed is one.
+// Follower keeps memory in sync with the database and reports its position. *replication.Feed implements it.
 type Follower interface {
 	Applied() *replication.Applied
 	Covers() *replication.Applied
@@ -127,42 +132,44 @@ type Follower interface {
 	Settle(ctx context.Context, t replication.Token, within time.Duration) error
 }
 
-// Deps is what a Server is made of.
+// Deps holds a Server's dependencies.
 type Deps struct {
 	Catalog *Catalog
 	Feed    Follower
 	Writer  replication.Writer
 	Details replication.Details
-	// Stores reads all stores in order, for lists; nil: lists are made from memory and Details.
+	// Stores reads all stores in order, for lists. If nil, lists are built from memory and Details.
 	Stores Lister
-	// Rollups reads the past of stores, for stats and forecasts; nil: there is none.
+	// Rollups reads the history of stores, for stats and forecasts. If nil, there is no history.
 	Rollups Rollups
-	// Elsewhere tells where live clients go when this node stops; nil: to the regions of View, if that is set.
+	// Elsewhere says where live clients go when this node stops. If nil, they go to the regions of View, if set.
 	Elsewhere Elsewhere
-	// View is what is known of all regions; it must not block. nil: there is no other node.
+	// View returns the state of all regions. It must not block. If nil, there is no other node.
 	View func() *regions.View
-	// GeoIP finds where an address is; nil: it is not known of any.
+	// GeoIP locates an address. If nil, no address is located.
 	GeoIP func(netip.Addr) (geo.Point, bool)
-	// Streets is the street map of the pages; nil: they show coasts, borders and cities only.
+	// Streets is the street map of the pages. If nil, they show only coasts, borders and cities.
 	Streets *Streets
-	// Notes are what /readyz tells beside its checks; a function for each name, which must not block.
+	// Notes are shown by /readyz beside its checks, by name. The functions must not block.
 	Notes map[string]func() string
-	// Operator carries out operators' verbs; nil: there is no control plane, and this region is alone.
+	// Operator runs operators' commands. If nil, there is no control plane and no other region.
 	Operator Operator
-	// Rates counts what clients use at other nodes of the region (nil: each node counts alone).
+	// Rates shares rate limit counts with the region's other nodes. If nil, each node counts alone.
 	Rates Sharer
-	// TLS is what the public port is served with (nil: without TLS).
+	// TLS configures TLS on the public port. If nil, the port serves plain HTTP.
 	TLS *tls.Config
-	// Prepared tells whether the node has all that a first start makes, such as its admin key; until then it counts as starting. nil: it has.
+	// Prepared reports whether the setup of a first start, such as the admin key, is done. Until then the node counts
+	// as starting. If nil, the node is prepared.
 	Prepared func() bool
-	// Checks are more checks of readiness, by name. They do not block.
+	// Checks are extra readiness checks, by name. They must not block.
 	Checks map[string]func() error
 	Log    *slog.Logger
-	// Audit gets an event for each change that an administrator asked for, and for each who was refused; nil: none is written down.
+	// Audit gets an event for each change that an administrator requests, and for each refusal. If nil, there is no
+	// audit log.
 	Audit *slog.Logger
-	// Metrics is where the server registers its own and what /metrics shows.
+	// Metrics is the registry for the server's metrics. /metrics serves it.
 	Metrics *prometheus.Registry
-	// Tracing records requests of the public port; nil: none.
+	// Tracing traces requests to the public port. If nil, tracing is off.
 	Tracing trace.TracerProvider
 	Now     func() time.Time // nil: time.Now
 }
@@ -173,12 +180,12 @@ type Server struct {
 	catalog  *Catalog
 	feed     Follower
 	writer   replication.Writer
-	reports  atomic.Int64 // of queues, under way
+	reports  atomic.Int64 // queue reports in flight
 	store    replication.Details
 	lister   Lister // may be nil
 	details  *detailsCache
 	rollups  Rollups
-	more     map[string]func() error // checks of readiness
+	more     map[string]func() error // extra readiness checks
 	prepared func() bool             // may be nil
 	scores   *insight.Scores
 	sums     sums
@@ -191,7 +198,7 @@ type Server struct {
 	uses     keyUses
 	tls      *tls.Config
 	auditLog *slog.Logger
-	// steering leads clients to other regions.
+	// steering sends clients to other regions.
 	steering *steering
 	notes    map[string]func() string
 
@@ -203,7 +210,7 @@ type Server struct {
 	public       http.Handler
 	admin        *echo.Echo
 	stopping     chan struct{}
-	longSearches chan struct{} // holds one for each long search under way
+	longSearches chan struct{} // semaphore for long searches
 }
 
 // New makes a Server. It starts nothing; see Run.
@@ -272,11 +279,12 @@ func New(cfg Config, deps Deps) (*Server, error) {
 	traced := s.tracedEdge(e, deps.Tracing)
 	compressed := compress(traced)
 	s.public = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		// The usual case between programs has nothing to wrap; what is live goes out in small pieces and at once.
+		// Programs usually ask for no compression and skip the wrapper. So do live updates, which are small and must go
+		// out at once.
 		switch {
 		case strings.HasPrefix(r.URL.Path, "/v1/live"):
 			e.ServeHTTP(w, r)
-		case len(r.Header["Accept-Encoding"]) == 0, strings.HasPrefix(r.URL.Path, "/streets/"): // packed already
+		case len(r.Header["Accept-Encoding"]) == 0, strings.HasPrefix(r.URL.Path, "/streets/"): // precompressed
 			traced.ServeHTTP(w, r)
 		default:
 			compressed.ServeHTTP(w, r)
@@ -305,9 +313,9 @@ func (s *Server) newEcho() *echo.Echo {
 	return e
 }
 
-// route is one call of the API together with what the OpenAPI document says of it.
+// route is one API endpoint with its OpenAPI description.
 type route struct {
-	method, path string // path as echo writes it: /v1/stores/:id
+	method, path string // path in echo's syntax: /v1/stores/:id
 	handler      echo.HandlerFunc
 	doc          operation
 }
@@ -321,12 +329,12 @@ func (s *Server) register(e *echo.Echo, routes []route) {
 	}
 }
 
-// Handler is the public port's.
+// Handler returns the handler of the public port.
 func (s *Server) Handler() http.Handler { return s.public }
 
-// Run serves both ports until ctx ends, then asks live clients to go elsewhere, lets requests under way finish, and returns
-// nil. It closes the listeners. An
-// admin listener on a loopback address grants the scope admin to whoever reaches it.
+// Run serves both ports until ctx ends. Then it asks live clients to go elsewhere, lets requests in flight finish, and
+// returns nil. It closes the listeners. An admin listener on a loopback address grants the admin scope to anyone who
+// reaches it.
 func (s *Server) Run(ctx context.Context, public, admin net.Listener) error {
 	s.listener = public.Addr().String()
 	servers := []*http.Server{s.httpServer(s.public), s.httpServer(s.adminGuard(admin.Addr()))}
@@ -354,7 +362,7 @@ func (s *Server) Run(ctx context.Context, public, admin net.Listener) error {
 		defer stopLive()
 		<-ctx.Done()
 		close(s.stopping)
-		if err := s.live.drain(living); err != nil { // everything else is served on meanwhile
+		if err := s.live.drain(living); err != nil { // other requests are still served meanwhile
 			s.log.Warn("live connections were cut off", "err", err)
 		}
 		stop, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.cfg.ShutdownTimeout)
@@ -384,12 +392,12 @@ func every(ctx context.Context, interval time.Duration, do func(context.Context)
 	}
 }
 
-// httpServer bounds headers and times, so that a slow or silent client holds a connection and nothing else.
+// httpServer sets header limits and timeouts, so that a slow or silent client holds only a connection.
 func (s *Server) httpServer(h http.Handler) *http.Server {
 	return &http.Server{
 		Handler:           h,
 		ReadHeaderTimeout: s.cfg.HeaderTimeout,
-		ReadTimeout:       s.cfg.BodyTimeout, // imports move it on as long as rows arrive
+		ReadTimeout:       s.cfg.BodyTimeout, // imports extend it while rows arrive
 		WriteTimeout:      60 * time.Second,
 		IdleTimeout:       2 * time.Minute,
 		MaxHeaderBytes:    16 << 10,
@@ -399,7 +407,7 @@ func (s *Server) httpServer(h http.Handler) *http.Server {
 	}
 }
 
-// state returns the memory in service, or the problem that there is none yet.
+// state returns the state in service, or a not-ready error if there is none yet.
 func (s *Server) state() (*state, error) {
 	if st := s.catalog.current.Load(); st != nil {
 		return st, nil

@@ -42,20 +42,20 @@ func (s *Server) submit(ctx context.Context, w replication.Write) (replication.R
 	return res, token, err
 }
 
-// show waits until memory shows a write. It is durable whether or not memory is there yet, so running out of time is
-// not a failure: the token lets the client ask for it.
+// show waits until a write is visible in memory. A timeout is not a failure: the write is already durable, and the
+// client can read it with the token.
 func (s *Server) show(ctx context.Context, t replication.Token) {
 	ctx, cancel := context.WithTimeout(ctx, s.cfg.SessionWait)
 	defer cancel()
 	_ = s.feed.Wait(ctx, t)
 }
 
-// shownReports is how many reports of queues may be under way at a node for each to be answered only when its readers
-// see it.
+// shownReports is the most queue reports in flight at a node for which each response still waits until the report is
+// visible.
 const shownReports = 16
 
-// report is submit for reports of queues. With many of them under way it does not wait for memory: who needs to read
-// his own report has its token, and a lone client sees it in any case.
+// report is submit for queue reports. With many in flight it does not wait for memory. A client that must read its own
+// report has the token, and a lone client always sees it.
 func (s *Server) report(ctx context.Context, w replication.Write) (replication.Result, replication.Token, error) {
 	s.reports.Add(1)
 	defer s.reports.Add(-1)
