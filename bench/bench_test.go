@@ -51,7 +51,7 @@ func TestStoresAreValidAndAlwaysTheSame(t *testing.T) {
 	}
 }
 
-// TestBruteForce holds the fast scan against sorting all stores by the textbook's distance.
+// TestBruteForce compares the fast scan with a sort of all stores by the textbook distance.
 func TestBruteForce(t *testing.T) {
 	d := smallWorld(t, 5000)
 	b := newBrute(d.points)
@@ -93,7 +93,7 @@ func TestFaultsAreFound(t *testing.T) {
 		t.Fatal(err)
 	}
 	b := newBrute(d.points)
-	q := question{at: d.points[48], k: 5} // two stores stand there
+	q := question{at: d.points[48], k: 5} // two stores share this point
 	want := b.answers([]question{q})[0]
 	right := search(x, q, nil)
 	for _, c := range []struct {
@@ -156,7 +156,7 @@ func TestSplice(t *testing.T) {
 		}
 	}
 	write("intro\n" + marker + "\nold\n" + endMarker + "\nnotes\n")
-	for range 2 { // what it wrote can be replaced again
+	for range 2 { // its own output can be replaced again
 		got, err := splice(file, []byte("new\n"))
 		if want := "intro\n" + marker + "\n\nnew\n\n" + endMarker + "\nnotes\n"; err != nil || string(got) != want {
 			t.Fatalf("got %q, %v", got, err)
@@ -202,7 +202,7 @@ func TestLoadGenerators(t *testing.T) {
 	}
 }
 
-// TestRun goes through the parts that need no other program.
+// TestRun runs the parts that need no other program.
 func TestRun(t *testing.T) {
 	if runtime.GOOS == "windows" {
 		t.Skip("the thread's clock is read as Unix does")

@@ -13,12 +13,12 @@ import (
 	"github.com/shortline/shortline/replication"
 )
 
-// dataset is invented stores, as many as one likes, the same in every process and every run. A store is a pure function
-// of its number, so that nobody has to hold the details of a million.
+// dataset holds any number of invented stores, the same in every process and run. A store is a pure function of its
+// number, so the details of a million stores need not be kept in memory.
 //
-// They lie as real ones do: scattered around the demo stores, which stand in and around some 4,700 real cities by
-// population, most of them within a few kilometres; two in a hundred stand exactly where another one does, as in a mall.
-// They belong to 24 chains, each with four patterns of hours, tags and service time.
+// The stores are spread like real ones. They are scattered around the demo stores, mostly within a few kilometres. The
+// demo stores are spread over some 4,700 real cities by population. Two stores in a hundred share their exact point
+// with another, as in a mall. There are 24 chains, each with four patterns of hours, tags and service time.
 type dataset struct {
 	towns  []shortline.Store
 	points []geo.Point
@@ -42,9 +42,9 @@ func newDataset(n int) (*dataset, error) {
 	return d, nil
 }
 
-// dice are those of a store, for one purpose.
+// dice returns a store's random number generator for one purpose.
 func dice(i int, purpose uint64) *rand.Rand {
-	x := uint64(i) + (purpose+1)<<40 // the finisher of SplitMix64, so that neighbours have nothing in common
+	x := uint64(i) + (purpose+1)<<40 // SplitMix64's finalizer makes neighbouring seeds unrelated
 	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9
 	x = (x ^ x>>27) * 0x94d049bb133111eb
 	return rand.New(rand.NewPCG(datasetSeed, x^x>>31))
@@ -73,7 +73,7 @@ func (d *dataset) place(i int) geo.Point {
 	return rounded(offset(geo.Point{Lat: town.Lat, Lng: town.Lng}, r.NormFloat64()*spread, r.NormFloat64()*spread))
 }
 
-// rounded has the six decimals that people write, a tenth of a metre.
+// rounded rounds p to the usual six decimals, about a tenth of a metre.
 func rounded(p geo.Point) geo.Point {
 	return geo.Point{Lat: math.Round(p.Lat*1e6) / 1e6, Lng: math.Round(p.Lng*1e6) / 1e6}
 }
@@ -81,12 +81,12 @@ func rounded(p geo.Point) geo.Point {
 // offset is the point some metres to the north and east.
 func offset(p geo.Point, north, east float64) geo.Point {
 	const metresPerDegree = float64(geo.MaxDistance) / 180
-	lat := min(85, max(-85, p.Lat+north/metresPerDegree)) // Redis ends there
+	lat := min(85, max(-85, p.Lat+north/metresPerDegree)) // Redis accepts no higher latitudes
 	lng := p.Lng + east/metresPerDegree/math.Cos(lat*math.Pi/180)
 	return geo.Point{Lat: lat, Lng: math.Mod(lng+540, 360) - 180}
 }
 
-// Ids are in another order than the numbers, so that ties are decided by ids and nothing else.
+// Ids sort differently from store numbers, to check that ties are broken by id alone.
 const (
 	scramble   uint32 = 2654435761
 	unscramble uint32 = 244002641 // its inverse modulo 2^32
@@ -105,23 +105,22 @@ func storeNumber(id shortline.StoreID) (int, bool) {
 	return int(uint32(v) * unscramble), err == nil
 }
 
-// byID is the order of the ids of refs that are numbers of stores.
+// byID orders refs, which are store numbers, by their stores' ids.
 func byID(a, b geo.Ref) bool { return uint32(a)*scramble < uint32(b)*scramble }
 
 var (
-	chainNames = [chains]string{"Kettlecrumb", "Corner Pantry", "Blue Heron Books", "Dailygreen", "Fig & Barley",
-		"Nordlicht Apotheke", "Paper Lantern",
-		"Quickstitch", "Rosso Pizza", "Tidewater Market", "Umber Coffee", "Vale Hardware", "Westbound Fuel",
-		"Yellow Door Bakery", "Zephyr Mobile",
-		"Acorn Toys", "Bright Optics", "Copper Kettle", "Driftwood Deli", "Evergreen Garden", "Fourth Street Gym",
-		"Golden Wok", "Harbour Fish", "Iron Horse Cycles"}
+	chainNames = [chains]string{
+		"Kettlecrumb", "Corner Pantry", "Blue Heron Books", "Dailygreen", "Fig & Barley", "Nordlicht Apotheke",
+		"Paper Lantern", "Quickstitch", "Rosso Pizza", "Tidewater Market", "Umber Coffee", "Vale Hardware",
+		"Westbound Fuel", "Yellow Door Bakery", "Zephyr Mobile", "Acorn Toys", "Bright Optics", "Copper Kettle",
+		"Driftwood Deli", "Evergreen Garden", "Fourth Street Gym", "Golden Wok", "Harbour Fish", "Iron Horse Cycles",
+	}
 	streets = [...]string{"King Street", "Station Road", "Market Street", "Harbour Avenue", "Church Lane",
-		"Victoria Road", "Mill Street", "Park Avenue",
-		"High Street", "Queen Street", "Bridge Street", "Garden Boulevard", "Railway Parade", "University Avenue",
-		"Castle Road", "North Ring Road"}
+		"Victoria Road", "Mill Street", "Park Avenue", "High Street", "Queen Street", "Bridge Street",
+		"Garden Boulevard", "Railway Parade", "University Avenue", "Castle Road", "North Ring Road"}
 )
 
-// store is the store in full. It passes Normalize and Validate.
+// store returns the full store. It passes Normalize and Validate.
 func (d *dataset) store(i int) shortline.Store {
 	town, _ := d.town(i)
 	r := dice(i, forDetails)
@@ -143,7 +142,7 @@ func (d *dataset) store(i int) shortline.Store {
 	}
 }
 
-// queue is the store's queue as reported shortly before the time; nil for the tenth store that never reported.
+// queue returns the store's queue, reported shortly before now. It is nil for the one store in ten that never reported.
 func (d *dataset) queue(i int, now time.Time) *shortline.Queue {
 	r := dice(i, forQueue)
 	if r.IntN(10) == 0 {
@@ -175,7 +174,7 @@ type question struct {
 	within geo.Metres
 }
 
-// near makes questions of people who are close to stores: the nearest five within 5 km.
+// near makes questions at points close to stores: the nearest five within 5 km.
 func (d *dataset) near(n int) []question {
 	qs := make([]question, n)
 	for i := range qs {
@@ -197,7 +196,7 @@ func anywhere(n int) []question {
 	return qs
 }
 
-// asked are the same places with another k and bound.
+// asked returns questions at the same points with another k and bound.
 func asked(qs []question, k int, within geo.Metres) []question {
 	out := make([]question, len(qs))
 	for i, q := range qs {

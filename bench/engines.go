@@ -11,23 +11,23 @@ import (
 
 // engine is a database that was started, filled and made ready.
 type engine interface {
-	// variants are the ways to ask it.
+	// variants are the ways to query the engine.
 	variants() []variant
 	// pid is the process whose CPU time counts.
 	pid() int
-	// stop ends it and removes what it left.
+	// stop stops the engine and cleans up after it.
 	stop()
 }
 
-// variant is one way to ask an engine.
+// variant is one way to query an engine.
 type variant struct {
 	name string
-	// ask answers the questions, all with one k and bound, in order, over one connection on which all are sent before the
-	// first answer is read.
+	// ask answers the questions in order. They all have the same k and bound. They are pipelined over one connection:
+	// all are sent before the first answer is read.
 	ask func(ctx context.Context, qs []question) ([][]answer, error)
 }
 
-// engineResults are of this process's index and of each engine that could be had.
+// engineResults holds the results of this process's index and of each available engine.
 type engineResults struct {
 	within  []geo.Metres
 	engines []engineResult
@@ -35,25 +35,25 @@ type engineResults struct {
 
 type engineResult struct {
 	name    string
-	skipped string // why there is nothing else
+	skipped string // why the engine was not measured
 	load    time.Duration
-	cells   []engineCell // of each of within
+	cells   []engineCell // one for each bound in within
 }
 
 type engineCell struct {
-	cpu     time.Duration // a query
+	cpu     time.Duration // per query
 	queries int
 	wrong   mistakes
 }
 
-// mistakes are what brute force says of an engine's answers.
+// mistakes counts how an engine's answers differ from brute force.
 type mistakes struct {
 	answers   int
-	differ    int        // that have other stores or another order, where distances differ by more than a millimetre
-	missing   int        // stores of the true answers that the engine's answers lack
-	extra     int        // stores that are farther away than asked
-	worst     geo.Metres // error of a distance
-	worstRank geo.Metres // by how much stores stand in the wrong order
+	differ    int        // answers with other stores or another order, by more than a millimetre
+	missing   int        // stores that the engine left out
+	extra     int        // stores beyond the bound
+	worst     geo.Metres // the largest error in a distance
+	worstRank geo.Metres // the largest gap between stores in the wrong order
 }
 
 func (b *bench) measureEngines(ctx context.Context) error {
@@ -105,7 +105,7 @@ func (b *bench) rival(
 	return nil
 }
 
-// compared is how many questions at most are put to an engine for each bound; truth has the answers to as many.
+// compared is the most answers of an engine that are checked for each bound. truth holds that many answers.
 const compared = 2500
 
 func (b *bench) measureOwn(ctx context.Context) (engineResult, [][][]answer, error) {
@@ -140,12 +140,12 @@ func (b *bench) measureOwn(ctx context.Context) (engineResult, [][][]answer, err
 	return r, truth, nil
 }
 
-// measureEngine asks in portions until the time is up or the questions are at their end.
+// measureEngine sends questions in batches until the time is up. It repeats them if they run out.
 func (b *bench) measureEngine(ctx context.Context, pid int, v variant, truth [][][]answer, r *engineResult) error {
 	const portion = 50
 	for i, within := range b.engines.within {
 		qs := asked(b.near[:1<<14], 5, within)
-		if _, err := v.ask(ctx, qs[compared:compared+4*portion]); err != nil { // warm
+		if _, err := v.ask(ctx, qs[compared:compared+4*portion]); err != nil { // warm up
 			return err
 		}
 		var cell engineCell
@@ -160,7 +160,7 @@ func (b *bench) measureEngine(ctx context.Context, pid int, v variant, truth [][
 				return err
 			}
 			for j := range got {
-				if cell.queries < compared { // costs this process, not the engine
+				if cell.queries < compared { // the check uses this process's CPU, not the engine's
 					cell.wrong.add(b.data.points, qs[at+j], got[j], truth[i][at+j])
 				}
 			}
@@ -176,7 +176,7 @@ func (b *bench) measureEngine(ctx context.Context, pid int, v variant, truth [][
 	return nil
 }
 
-// add judges one answer.
+// add checks one answer.
 func (m *mistakes) add(points []geo.Point, q question, got, want []answer) {
 	m.answers++
 	differs := len(got) != len(want)
@@ -197,7 +197,7 @@ func (m *mistakes) add(points []geo.Point, q question, got, want []answer) {
 	for _, w := range want {
 		known := false
 		for _, g := range got {
-			if known = abs(haversine(q.at, points[g.ref])-w.distance) <= millimetre; known { // it, or one as near
+			if known = abs(haversine(q.at, points[g.ref])-w.distance) <= millimetre; known { // or an equally near store
 				break
 			}
 		}

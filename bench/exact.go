@@ -17,7 +17,7 @@ type answer struct {
 	distance geo.Metres
 }
 
-// haversine is the distance as the textbook has it, with nothing of package geo but the radius.
+// haversine is the textbook distance. It takes only the Earth's radius from package geo.
 func haversine(a, b geo.Point) geo.Metres {
 	const rad = math.Pi / 180
 	sinLat, sinLng := math.Sin((b.Lat-a.Lat)*rad/2), math.Sin((b.Lng-a.Lng)*rad/2)
@@ -25,7 +25,7 @@ func haversine(a, b geo.Point) geo.Metres {
 	return 2 * geo.EarthRadius * geo.Metres(math.Asin(min(1, math.Sqrt(h))))
 }
 
-// brute holds the points as columns, for looking at all of them.
+// brute holds the points as columns, for a full scan.
 type brute struct {
 	points  []geo.Point
 	x, y, z []float64
@@ -46,11 +46,11 @@ func onSphere(p geo.Point) (x, y, z float64) {
 	return cosLat * cosLng, cosLat * sinLng, sinLat
 }
 
-// best are the points found so far for one question, nearest first.
+// best holds the points found so far for one question, nearest first.
 type best struct {
 	question
 	x, y, z float64
-	limit   float64 // the squared chord that another point must be below, or at
+	limit   float64 // the largest squared chord that a new point may have
 	found   []candidate
 }
 
@@ -96,7 +96,7 @@ func (b *brute) answers(qs []question) [][]answer {
 	return out
 }
 
-// scan takes the points by blocks that stay in the first cache while all questions go over them.
+// scan goes through the points in blocks. A block stays in the L1 cache while all questions are run against it.
 func (b *brute) scan(qs []question, out [][]answer) {
 	const block = 1024
 	all := make([]best, len(qs))
@@ -137,13 +137,14 @@ func (b *best) pass(xs, ys, zs []float64, from int) {
 	}
 }
 
-// Differences that rounding explains.
+// Tolerances for rounding errors.
 const (
-	sameDistance geo.Metres = 1e-6 // two stores at as good as one distance may come in either order
+	sameDistance geo.Metres = 1e-6 // two stores at nearly the same distance may come in either order
 	millimetre   geo.Metres = 1e-3
 )
 
-// fault tells what is wrong with an answer of the index, or "". Stores at exactly one place must be in order of their ids.
+// fault describes what is wrong with an answer of the index, or returns "". Stores at exactly the same point must be
+// ordered by id.
 func (b *brute) fault(q question, got []geo.Hit, want []answer) string {
 	for i := range max(len(got), len(want)) {
 		switch {

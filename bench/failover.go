@@ -19,33 +19,33 @@ import (
 	"github.com/shortline/shortline/regions"
 )
 
-// failoverKinds are what -failover-kinds can name.
+// failoverKinds are the values that -failover-kinds accepts.
 var failoverKinds = []string{"switchover", "kill", "isolate", "leader"}
 
-// failoverResult is one change of the primary, or one that must not come, under load.
+// failoverResult is one run under load. The primary moves in it, unless only the control plane's leader is killed.
 type failoverResult struct {
 	load  steadyReport
-	entry regions.Entry // of the history; zero for the leader's death
+	entry regions.Entry // from the history; zero if the leader was killed
 	home  time.Duration // until the region was back as a standby that confirms writes
 }
 
-// failoverSeries is the runs of a kind on one planet.
+// failoverSeries holds the runs of one kind on one planet.
 type failoverSeries struct {
 	kind   string
 	wan    bool
 	trip   time.Duration // the largest round trip
 	runs   []failoverResult
 	lost   int    // acknowledged writes that the database does not have
-	twice  int    // more than were sent
-	late   int    // acknowledgements of the isolated side after its lease
-	saved  int    // runs after which the isolated side had what only it had in a file
-	cut    string // why it ended before its time, "" if it did not
-	writes int    // acknowledged in all
-	// writeRate and readRate are what was sent a second.
+	twice  int    // writes applied more than once
+	late   int    // writes that the isolated region acknowledged after its lease
+	saved  int    // runs in which the isolated region saved its unreplicated writes to a file
+	cut    string // why the series ended early, or ""
+	writes int    // total acknowledged
+	// writeRate and readRate are the requests sent per second.
 	writeRate, readRate int
 }
 
-// measureFailover changes the primary in every way, over and over. What has been measured when it is cut short is in the report.
+// measureFailover moves the primary repeatedly, in every way. If it is cut short, the report has the results so far.
 func (b *bench) measureFailover(ctx context.Context) error {
 	if err := planet.Available(); err != nil {
 		b.say("failover: skipped: %v", err)
@@ -88,7 +88,7 @@ type world struct {
 	clients sync.Map // *client.Client by *planet.Node
 }
 
-// series is so many runs. What was acknowledged is held against the database even where one of them fails.
+// series does the given number of runs. It checks the acknowledged writes against the database even if a run fails.
 func (b *bench) series(ctx context.Context, p *planet.Planet, s *failoverSeries, runs int) (err error) {
 	if err := putFew(ctx, p, b.few); err != nil {
 		return err
@@ -120,8 +120,8 @@ func (b *bench) series(ctx context.Context, p *planet.Planet, s *failoverSeries,
 	return t.settle(s)
 }
 
-// bearable starts the load, or half of it, and so on, until the machine bears it while nothing happens: past that, what is measured is
-// the queue in front of the processors.
+// bearable starts the load and halves it until the machine keeps up while nothing fails. A higher load would only
+// measure the wait for a processor.
 func (b *bench) bearable(t *world, s *failoverSeries) (err error) {
 	s.writeRate, s.readRate = b.failoverWrites, b.failoverReads
 	for n := 0; ; n++ {
@@ -133,7 +133,7 @@ func (b *bench) bearable(t *world, s *failoverSeries) (err error) {
 			t.load.stop()
 			return err
 		}
-		if n == 0 { // what six nodes do when they have just been started, and caches that fill, are no part of what is measured
+		if n == 0 { // do not measure the start of the six nodes or the filling of caches
 			time.Sleep(20 * time.Second)
 		}
 		if _, err := t.load.ask(steadyCommand{Tell: true}); err != nil {
@@ -145,7 +145,7 @@ func (b *bench) bearable(t *world, s *failoverSeries) (err error) {
 		if err != nil {
 			return err
 		}
-		// What is on its way between regions is not done yet.
+		// Requests in flight between regions have not completed yet.
 		due := 0.95 * (look*time.Second - 2*s.trip).Seconds()
 		if float64(l.Writes) >= due*float64(s.writeRate) && float64(l.Reads) >= due*float64(s.readRate) &&
 			l.Pause < 200*time.Millisecond+s.trip && l.ReadP99 < 100*time.Millisecond+2*s.trip || n == 4 {
@@ -158,7 +158,7 @@ func (b *bench) bearable(t *world, s *failoverSeries) (err error) {
 			return err
 		}
 		t.load.stop()
-		// What is acknowledged is counted from nothing again, and so are the queues.
+		// The count of acknowledged writes restarts at zero, so reset the queues too.
 		zero, updates := 0, make([]shortline.QueueUpdate, fewStores-1)
 		for i := range updates {
 			updates[i] = shortline.QueueUpdate{ID: storeID(i), Length: &zero}
@@ -170,7 +170,7 @@ func (b *bench) bearable(t *world, s *failoverSeries) (err error) {
 	}
 }
 
-// settle ends the load and holds what was acknowledged against the database.
+// settle ends the load and checks the acknowledged writes against the database.
 func (t *world) settle(s *failoverSeries) error {
 	l, err := t.load.ask(steadyCommand{Tell: true, Settle: true})
 	if err != nil {
@@ -180,8 +180,8 @@ func (t *world) settle(s *failoverSeries) error {
 	if err != nil {
 		return err
 	}
-	rows, err := t.Region(c.Primary).Postgres.Rows(t.ctx,
-		"shortline", fmt.Sprintf("SELECT store, coalesce(length, 0) FROM shortline.queues WHERE store <> '%s'",
+	rows, err := t.Region(c.Primary).Postgres.Rows(t.ctx, "shortline",
+		fmt.Sprintf("SELECT store, coalesce(length, 0) FROM shortline.queues WHERE store <> '%s'",
 			storeID(fewStores-1)))
 	if err != nil {
 		return err
@@ -199,12 +199,12 @@ func (t *world) settle(s *failoverSeries) error {
 	return nil
 }
 
-// run is one run, from rest to rest.
+// run does one run. The planet is at rest before and after it.
 func (t *world) run(s *failoverSeries) (r failoverResult, err error) {
 	if _, err := t.rest(); err != nil {
 		return r, err
 	}
-	time.Sleep(5 * time.Second) // what the run before has left behind, such as caches that fill after a start, is not a part of this one
+	time.Sleep(5 * time.Second) // let the previous run's effects pass, such as cold caches after a start
 	c, err := t.rest()
 	if err != nil {
 		return r, err
@@ -226,7 +226,7 @@ func (t *world) rest() (c *regions.Cluster, err error) {
 	})
 }
 
-// between measures from before what do does until the next second after it.
+// between calls do, and reports on the load from a second before the call until a second after it.
 func (t *world) between(do func() error) (steadyReport, error) {
 	if _, err := t.load.ask(steadyCommand{Tell: true}); err != nil {
 		return steadyReport{}, err
@@ -241,7 +241,7 @@ func (t *world) between(do func() error) (steadyReport, error) {
 
 func (t *world) switchOver(c *regions.Cluster) (r failoverResult, err error) {
 	to := c.Sync[0]
-	for _, id := range c.Sync { // go round
+	for _, id := range c.Sync { // round robin
 		if id > c.Primary {
 			to = id
 			break
@@ -249,8 +249,8 @@ func (t *world) switchOver(c *regions.Cluster) (r failoverResult, err error) {
 	}
 	r.load, err = t.between(func() error {
 		var answer map[string]any
-		if _, err := t.client(c.Primary).AdminPost(t.ctx,
-			"switchover", map[string]any{"to": to, "reason": "a measurement"}, &answer); err != nil {
+		if _, err := t.client(c.Primary).AdminPost(t.ctx, "switchover",
+			map[string]any{"to": to, "reason": "a measurement"}, &answer); err != nil {
 			return err
 		}
 		_, err := t.await("the primary has moved", func(n *regions.Cluster) bool {
@@ -264,7 +264,7 @@ func (t *world) switchOver(c *regions.Cluster) (r failoverResult, err error) {
 	return r, err
 }
 
-// failOver kills the primary region, or cuts it off, with the load on the others; then the region comes back.
+// failOver kills or isolates the primary region while the load goes to the others. Then it brings the region back.
 func (t *world) failOver(c *regions.Cluster, s *failoverSeries) (r failoverResult, err error) {
 	old := c.Primary
 	t.load.aim(t.nodes(old))
@@ -345,14 +345,14 @@ func (t *world) Revive(r *planet.Region) error {
 	return nil
 }
 
-// Isolate drops everything between the region and the others, without a word to either; Rejoin ends that.
+// Isolate silently drops all traffic between the region and the others, until Rejoin.
 func (t *world) Isolate(r *planet.Region) { t.Blackhole(r.ID, "") }
 
 // Rejoin ends Isolate.
 func (t *world) Rejoin(r *planet.Region) error { t.Heal(r.ID, ""); return nil }
 
-// watch writes to a region that was cut off just now, all the time, until the function that it returns is called: that tells how many
-// writes were acknowledged after the lease. They are to a store that the load spares.
+// watch keeps writing to a region that has just been isolated, until stop is called. stop returns how many writes were
+// acknowledged after the lease expired. The writes go to a store that the load does not use.
 func (t *world) watch(r *planet.Region) (stop func() (late int)) {
 	ctx, cancel := context.WithCancel(t.ctx)
 	over := time.Now().Add(regions.Policy{}.WithDefaults().TTL)
@@ -361,7 +361,7 @@ func (t *world) watch(r *planet.Region) (stop func() (late int)) {
 	for _, n := range r.Nodes {
 		c, err := client.New(client.Config{Server: n.API(), Key: t.AdminKey(), Attempts: 1})
 		if err != nil {
-			continue // the address is a node's: it can be read
+			continue // cannot happen: a node's address is valid
 		}
 		all.Go(func() {
 			for one := 1; ctx.Err() == nil; time.Sleep(20 * time.Millisecond) {
@@ -381,7 +381,7 @@ func (t *world) watch(r *planet.Region) (stop func() (late int)) {
 	}
 }
 
-// killLeader kills the node that leads the control plane: nothing must move.
+// killLeader kills the node that leads the control plane. The primary must not move.
 func (t *world) killLeader(c *regions.Cluster) (r failoverResult, err error) {
 	var leader *planet.Node
 	for _, n := range t.Nodes() {
@@ -419,7 +419,7 @@ func (t *world) killLeader(c *regions.Cluster) (r failoverResult, err error) {
 	return r, leader.Start(t.ctx)
 }
 
-// nodes are the APIs of all nodes but those of one region.
+// nodes returns the API addresses of all nodes outside the given region.
 func (t *world) nodes(but regions.ID) (all []string) {
 	for _, r := range t.Regions() {
 		for _, n := range r.Nodes {
@@ -431,7 +431,7 @@ func (t *world) nodes(but regions.ID) (all []string) {
 	return all
 }
 
-// client asks a node that runs, of another region if it can be.
+// client returns a client for a running node, outside the given region if possible.
 func (t *world) client(but regions.ID) *client.Client {
 	var n *planet.Node
 	for _, other := range t.Nodes() {
@@ -442,7 +442,7 @@ func (t *world) client(but regions.ID) *client.Client {
 	return t.of(n)
 }
 
-// of is the client of a node.
+// of returns the client for a node.
 func (t *world) of(n *planet.Node) *client.Client {
 	c, ok := t.clients.Load(n)
 	if !ok {
@@ -452,8 +452,8 @@ func (t *world) of(n *planet.Node) *client.Client {
 	return c.(*client.Client)
 }
 
-// await asks what the control plane says until it is as wanted, now and then, since that costs the machine time in which the primary is to move.
-// Nodes of a region that is cut off are not believed for long.
+// await polls the control plane until ok accepts its state. It polls slowly, to leave CPU time for moving the primary.
+// Nodes of an isolated region are not trusted for long.
 func (t *world) await(what string, ok func(*regions.Cluster) bool) (*regions.Cluster, error) {
 	var last string
 	for end := time.Now().Add(2 * time.Minute); time.Now().Before(end); time.Sleep(250 * time.Millisecond) {
@@ -480,7 +480,7 @@ func (t *world) await(what string, ok func(*regions.Cluster) bool) (*regions.Clu
 	return nil, fmt.Errorf("still not: %s; the control plane says %.2000s", what, last)
 }
 
-// entry is the change of the primary after an epoch, asked of another region than one that may be cut off.
+// entry returns the move of the primary after an epoch. It avoids asking the given region, which may be isolated.
 func (t *world) entry(after uint64, but regions.ID) (regions.Entry, error) {
 	var a struct{ History []regions.Entry }
 	_, err := t.client(but).AdminGet(t.ctx, "history", &a)
@@ -523,7 +523,7 @@ func startSteady(ctx context.Context, p *planet.Planet, writes, reads int, run s
 	return s, nil
 }
 
-// aim sends the load to other nodes from now on; that it fails is seen by the next question.
+// aim sends the load to the given nodes from now on. If that fails, the next command reports it.
 func (s *steadyProcess) aim(nodes []string) {
 	_ = json.NewEncoder(s.in).Encode(steadyCommand{Nodes: nodes})
 }

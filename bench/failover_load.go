@@ -21,30 +21,31 @@ import (
 	"time"
 )
 
-// The process "bench failover-load" writes and reads at a steady rate, whatever becomes of the service: a request that waits does
-// not keep the next one from being sent. It takes commands from stdin, a line of JSON each, and answers each with one.
+// The process "bench failover-load" writes and reads at a steady rate, whatever happens to the service. A waiting
+// request does not delay the next one. The process reads commands from stdin. Each command and each response is one
+// line of JSON.
 
 // steadyCommand is a command to the generator.
 type steadyCommand struct {
-	// Nodes are where requests go from now on, in turns.
+	// Nodes receive the requests from now on, round robin.
 	Nodes []string `json:"nodes,omitempty"`
-	// Tell asks for what happened since the last time. Settle ends the load before, and waits for what is under way.
+	// Tell asks for a report. Settle first ends the load and waits for the requests in flight.
 	Tell   bool `json:"tell,omitempty"`
 	Settle bool `json:"settle,omitempty"`
 }
 
-// steadyReport is what happened since the last one.
+// steadyReport covers the time since the previous report.
 type steadyReport struct {
 	Writes, Reads                        int
 	FailedWrites                         int
 	FailedReads                          int
-	Faults                               []string      // the first few, and what they were
+	Faults                               []string      // the first few errors
 	Pause                                time.Duration // the longest time between two acknowledgements of writes
 	Slowest                              time.Duration // the longest that one write took
 	SlowestRead                          time.Duration
-	Skipped                              int            // requests that were not sent, because too many were under way
+	Skipped                              int            // requests not sent because too many were in flight
 	Acked                                map[string]int // by store, since the start
-	Unsure                               map[string]int // by store, since the start: writes that failed, or whose outcome nobody told
+	Unsure                               map[string]int // by store, since the start: failed, or outcome unknown
 	WriteP50, ReadP50, WriteP99, ReadP99 time.Duration
 }
 
@@ -56,27 +57,27 @@ type steadyLoad struct {
 	nodes  atomic.Pointer[[]string]
 	turn   atomic.Uint64
 	under  atomic.Int64
-	run    string // makes the idempotency keys its own
+	run    string // makes the idempotency keys unique
 
 	mu     sync.Mutex
 	now    steadyReport     // guarded by mu
 	acked  map[string]int   // guarded by mu
 	unsure map[string]int   // guarded by mu
-	last   time.Time        // guarded by mu: of the last acknowledgement
+	last   time.Time        // guarded by mu: time of the last acknowledgement
 	writes []time.Duration  // guarded by mu
 	reads  []time.Duration  // guarded by mu
-	seen   []map[string]int // guarded by mu: of each session, the greatest length of a store
-	tokens []string         // guarded by mu: of each session
-	busy   []bool           // guarded by mu: a session asks one thing at a time
+	seen   []map[string]int // guarded by mu: per session, the greatest length seen for each store
+	tokens []string         // guarded by mu: per session
+	busy   []bool           // guarded by mu: a session sends one request at a time
 }
 
-// maxUnder bounds the requests under way: writes are held for up to 10 s.
+// maxUnder bounds the requests in flight. Writes are held for up to 10 s.
 const maxUnder = 8000
 
-// sessions is how many clients read with tokens; every other read is one of theirs.
+// sessions is how many clients read with tokens. They send every second read.
 const sessions = 20
 
-// generateSteady is the process.
+// generateSteady is the process "bench failover-load".
 func generateSteady(ctx context.Context, args []string, stdout io.Writer) error {
 	f := flag.NewFlagSet("failover-load", flag.ContinueOnError)
 	writes := f.Int("writes", 500, "a second")
@@ -89,9 +90,10 @@ func generateSteady(ctx context.Context, args []string, stdout io.Writer) error 
 	l := &steadyLoad{key: os.Getenv("SHORTLINE_KEY"), stores: strings.Split(*stores, ","), run: *run,
 		acked: map[string]int{}, unsure: map[string]int{},
 		tokens: make([]string, sessions), busy: make([]bool, sessions),
-		http: &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 512, IdleConnTimeout: time.Minute,
-			DisableCompression: true,
-			DialContext:        (&net.Dialer{Timeout: 2 * time.Second}).DialContext}}}
+		http: &http.Client{Transport: &http.Transport{
+			MaxIdleConnsPerHost: 512, IdleConnTimeout: time.Minute, DisableCompression: true,
+			DialContext: (&net.Dialer{Timeout: 2 * time.Second}).DialContext,
+		}}}
 	for range sessions {
 		l.seen = append(l.seen, map[string]int{})
 	}
@@ -135,7 +137,7 @@ func generateSteady(ctx context.Context, args []string, stdout io.Writer) error 
 	}
 }
 
-// pace calls do so many times a second, each in a goroutine of its own; late ones are made up for.
+// pace calls do rate times a second, each time in a new goroutine. It catches up if it falls behind.
 func (l *steadyLoad) pace(ctx context.Context, rate int, do func(n uint64)) {
 	if rate == 0 {
 		return
@@ -174,8 +176,8 @@ func (l *steadyLoad) node() string {
 	return nodes[int(l.turn.Add(1)%uint64(len(nodes)))]
 }
 
-// write adds one to a queue, with a key of its own: a write that is lost and one that is applied twice both show in the sum. It is
-// tried again elsewhere where the node itself is gone, as any client does, and counts as failed only after that.
+// write adds one to a queue, with its own idempotency key. Lost and duplicated writes both show in the sum. If the node
+// is gone, write retries elsewhere, as any client would. Only then can the write count as failed.
 func (l *steadyLoad) write(n uint64) {
 	id := l.stores[n%uint64(len(l.stores))]
 	began := time.Now()
@@ -222,12 +224,12 @@ func (l *steadyLoad) post(id, key string) (err error, gone bool) {
 	return answered(res, nil), false
 }
 
-// refusedOrReset tells whether a node's process is gone.
+// refusedOrReset reports whether err means that a node's process is gone.
 func refusedOrReset(err error) bool {
 	return errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, io.EOF)
 }
 
-// answered reads an answer, and the error that it stands for.
+// answered reads a response, and returns an error if it reports a failure.
 func answered(res *http.Response, into any) error {
 	defer func() { _ = res.Body.Close() }()
 	body, err := io.ReadAll(io.LimitReader(res.Body, 1<<20))
@@ -243,7 +245,7 @@ func answered(res *http.Response, into any) error {
 	return json.Unmarshal(body, into)
 }
 
-// read asks for a queue, every other time as a session, which must not go back.
+// read gets a queue. Every second read belongs to a session, which must never see an older value than before.
 func (l *steadyLoad) read(n uint64) {
 	id := l.stores[rand.IntN(len(l.stores))]
 	session, before := -1, 0
@@ -302,19 +304,19 @@ func (l *steadyLoad) read(n uint64) {
 	l.reads = append(l.reads, took)
 }
 
-// fault keeps the first few; mu is held.
+// fault records the first few errors. The caller holds mu.
 func (l *steadyLoad) fault(what string, err error) {
 	if len(l.now.Faults) < 5 {
 		l.now.Faults = append(l.now.Faults, what+": "+err.Error())
 	}
 }
 
-// tell is what happened since it was called last.
+// tell reports what happened since its last call.
 func (l *steadyLoad) tell() steadyReport {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	r := l.now
-	r.Pause = max(r.Pause, time.Since(l.last)) // it may not be over
+	r.Pause = max(r.Pause, time.Since(l.last)) // a pause may still be going on
 	r.WriteP50, r.WriteP99 = quantile(l.writes, 0.5), quantile(l.writes, 0.99)
 	r.ReadP50, r.ReadP99 = quantile(l.reads, 0.5), quantile(l.reads, 0.99)
 	r.Acked, r.Unsure = maps.Clone(l.acked), maps.Clone(l.unsure)

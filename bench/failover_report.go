@@ -11,17 +11,17 @@ import (
 	"time"
 )
 
-// failoverSettings are the flags of the part about changes of the primary.
+// failoverSettings are the flags of the part "failover".
 type failoverSettings struct {
 	failoverRuns   int
-	failoverWrites int // a second
-	failoverReads  int // a second
+	failoverWrites int // per second
+	failoverReads  int // per second
 	failoverWAN    string
 	failoverList   string
 	failoverKinds  []failoverKind
 }
 
-// failoverKind is a kind of run and how many there are of it.
+// failoverKind is a kind of run with its number of runs.
 type failoverKind struct {
 	name string
 	runs int
@@ -159,7 +159,7 @@ func (s *failoverSeries) what() string {
 		"isolate": "primary region cut off", "leader": "control leader killed"}[s.kind]
 }
 
-// met tells whether the pauses are what they should be.
+// met reports whether the pauses meet their targets.
 func (s *failoverSeries) met(p50, p99, most time.Duration) bool {
 	switch s.kind {
 	case "switchover":
@@ -171,7 +171,7 @@ func (s *failoverSeries) met(p50, p99, most time.Duration) bool {
 	case "leader":
 		return most <= 4*time.Second
 	case "isolate":
-		return true // what counts is what it acknowledges, and what is saved of it
+		return true // only late acknowledgements and saved writes count here
 	}
 	return p50 <= 4*time.Second && most <= 8*time.Second
 }

@@ -31,7 +31,7 @@ type httpResults struct {
 
 type httpResult struct {
 	name           string
-	bytes          int // of the median answer, which is the canned one
+	bytes          int // size of the median response, which is used as the canned one
 	nearby, canned side
 	cpuRatio       float64 // median over the rounds of nearby / canned
 	worst, least   float64
@@ -39,9 +39,9 @@ type httpResult struct {
 	misses         int // of the details cache during the rounds
 }
 
-// side has medians over the rounds.
+// side holds one server's medians over the rounds.
 type side struct {
-	cpu      time.Duration // of the server, a request
+	cpu      time.Duration // of the server, per request
 	rate     float64       // requests a second
 	p50, p99 time.Duration
 }
@@ -79,7 +79,7 @@ func (b *bench) measureHTTP(ctx context.Context) (err error) {
 	for i, v := range variants {
 		t := &trial{bench: b, generator: g, nearby: nearby, addr: words[0], admin: words[1], query: v.query,
 			urls: filepath.Join(dir, fmt.Sprintf("urls-%d", i)), body: filepath.Join(dir, fmt.Sprintf("body-%d", i))}
-		if i != 2 { // what is open now is not for the index to tell
+		if i != 2 { // the index cannot check which stores are open now
 			t.index = index
 		}
 		r, err := t.run(ctx)
@@ -121,7 +121,7 @@ func (t *trial) run(ctx context.Context) (httpResult, error) {
 	missesBefore := 0
 	for round := -1; round < b.rounds; round++ {
 		turn := b.turn
-		if round < 0 { // warm
+		if round < 0 { // warm up
 			turn = time.Second
 		}
 		one, err := t.measure(ctx, t.nearby, t.addr, turn, round)
@@ -156,7 +156,7 @@ func (t *trial) run(ctx context.Context) (httpResult, error) {
 	return r, nil
 }
 
-// prepare writes the file of queries, asks each of them once, so that the details cache is warm, checks the answers, and
+// prepare writes the file of queries and sends each query once, to warm the details cache. It checks the responses and
 // returns the one of median length.
 func (t *trial) prepare(ctx context.Context) ([]byte, error) {
 	qs := t.near[:t.bench.urls]
@@ -187,7 +187,7 @@ func (t *trial) prepare(ctx context.Context) ([]byte, error) {
 	return body, errors.Join(os.WriteFile(t.urls, []byte(text.String()), 0o600), os.WriteFile(t.body, body, 0o600))
 }
 
-// misses is how often the node has not found a store in its details cache.
+// misses returns the number of misses of the node's details cache.
 func (t *trial) misses(ctx context.Context) (int, error) {
 	text, err := get(ctx, "http://"+t.admin+"/metrics")
 	if err != nil {
@@ -229,7 +229,7 @@ func get(ctx context.Context, url string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	req.Header.Set("Accept-Encoding", "identity") // as wrk, which asks for no compression
+	req.Header.Set("Accept-Encoding", "identity") // wrk does not ask for compression either
 	res, err := http.DefaultClient.Do(req)
 	if err != nil {
 		return nil, err

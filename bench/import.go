@@ -15,11 +15,11 @@ import (
 	"github.com/shortline/shortline/storefile"
 )
 
-// counted finds in the summary of an import how many rows went in.
+// counted matches the number of imported rows in an import's summary.
 var counted = regexp.MustCompile(`imported ([0-9]+), `)
 
-// measureImport has a program import all stores from a CSV into a node of its own, and another version beside it in
-// turns where -import-beside names one.
+// measureImport makes the program import all stores from a CSV file into a new node. If -import-beside names another
+// version, the two take turns.
 func (b *bench) measureImport(ctx context.Context) error {
 	program, dir, err := buildProgram(ctx)
 	defer func() { _ = os.RemoveAll(dir) }()

@@ -12,20 +12,20 @@ import (
 	"github.com/shortline/shortline/geo"
 )
 
-// indexResults are of the index in this process.
+// indexResults holds the results of the index in this process.
 type indexResults struct {
 	checked, wrong int
 	firstFault     string
 	bruteTook      time.Duration
-	catalogBytes   float64 // a store; 0: not measured
+	catalogBytes   float64 // per store; 0: not measured
 }
 
-// sizeResults are of the index with one number of stores.
+// sizeResults holds the results of the index for one number of stores.
 type sizeResults struct {
 	stores     int
 	build      time.Duration
-	indexBytes float64 // a store
-	nearby     []cost  // of each of lookups
+	indexBytes float64 // per store
+	nearby     []cost  // one for each entry of lookups
 }
 
 // cost is CPU time of one query.
@@ -49,7 +49,7 @@ func buildIndex(points []geo.Point) (*geo.Index, error) {
 	return x, err
 }
 
-// search answers a question; hits is used again.
+// search answers a question. It reuses hits.
 func search(x *geo.Index, q question, hits []geo.Hit) []geo.Hit {
 	hits = hits[:0]
 	x.Nearby(q.at, geo.Search{Within: q.within}, func(h geo.Hit) bool {
@@ -93,7 +93,7 @@ func (b *bench) measureIndex(ctx context.Context) error {
 	return nil
 }
 
-// catalogBytes is the heap a store of a whole catalog without details.
+// catalogBytes returns the heap bytes per store of a full catalog without details.
 func (b *bench) catalogBytes() float64 {
 	before := heap()
 	catalog := new(edge.Catalog)
@@ -128,7 +128,7 @@ func (b *bench) measureSize(data *dataset) error {
 	return nil
 }
 
-// nearbyCost is the CPU time of a query on one thread; the median is that of batches of 64.
+// nearbyCost measures the CPU time of a query on one thread. The median is taken over batches of 64.
 func nearbyCost(x *geo.Index, qs []question, queries int) cost {
 	const batch = 64
 	hits := make([]geo.Hit, 0, 128)
@@ -151,11 +151,11 @@ func nearbyCost(x *geo.Index, qs []question, queries int) cost {
 	return cost{median: quantile(batches, 0.5) / batch, mean: mean}
 }
 
-// threadCPU is the CPU time that the thread has used: what others do on the machine is not in it.
+// threadCPU returns the CPU time that this thread has used. Other work on the machine does not count.
 func threadCPU() time.Duration {
 	var ts unix.Timespec
 	if err := unix.ClockGettime(unix.CLOCK_THREAD_CPUTIME_ID, &ts); err != nil {
-		panic(fmt.Sprintf("read the thread's clock: %v", err)) // every system that Go runs on and has unix in its name has it
+		panic(fmt.Sprintf("read the thread's clock: %v", err)) // every Unix that Go supports has this clock
 	}
 	return time.Duration(ts.Nano())
 }
@@ -168,8 +168,8 @@ func heap() int64 {
 	return int64(m.HeapAlloc)
 }
 
-// checkIndex compares answers with brute force: most of them nearest five within 1, 5 and 50 km, the rest long lists, no
-// bound, and places all over the globe.
+// checkIndex compares answers with brute force. Most questions ask for the nearest five within 1, 5 and 50 km. The rest
+// cover long lists, no bound, and places all over the globe.
 func (b *bench) checkIndex() error {
 	x, err := buildIndex(b.data.points)
 	if err != nil {

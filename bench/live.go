@@ -22,13 +22,13 @@ const (
 	liveStores    = 10_000
 	liveFollow    = 5
 	liveRate      = 2000 // updates a second
-	liveHotRate   = 10   // of the one store that a third of the connections follow
-	liveProcesses = 3    // of clients
+	liveHotRate   = 10   // updates a second of the store that a third of the connections follow
+	liveProcesses = 3    // client processes
 	liveStalled   = 100
 	stalledFollow = 200
 )
 
-// liveResults are of the servers, one after the other, and of what only Shortline has to show.
+// liveResults holds the results of each server in turn, and of the measurements made only for Shortline.
 type liveResults struct {
 	skipped string
 	rows    []liveRow
@@ -38,8 +38,8 @@ type liveResults struct {
 
 type liveRow struct {
 	name, skipped string
-	rss           float64 // bytes a connection, after the load
-	goroutines    float64 // a connection
+	rss           float64 // bytes per connection, after the load
+	goroutines    float64 // per connection
 	steady, hot   liveTurn
 }
 
@@ -49,17 +49,17 @@ type liveTurn struct {
 	took     time.Duration
 	cpu      time.Duration // of the server
 	p50, p99 time.Duration
-	idle     float64 // part of the machine's CPU time
+	idle     float64 // share of the machine's CPU time
 }
 
 func (t liveTurn) perMillion() float64 { return t.cpu.Seconds() / float64(t.messages) * 1e6 }
 
 type stallResult struct {
 	clients       int
-	server        float64 // bytes a stalled client
+	server        float64 // bytes per stalled client
 	kernel        float64
 	before, while liveTurn
-	wrong, of     int // values after they read again
+	wrong, of     int // values wrong and values checked, after the clients resume reading
 }
 
 type drainResult struct {
@@ -115,7 +115,7 @@ func (e liveEngine) start(ctx context.Context) (p *process, addr, control string
 	return p, words[0], words[len(words)-1], nil
 }
 
-// flags are those of its clients.
+// flags returns the flags for the engine's clients.
 func (e liveEngine) flags() []string {
 	switch e.rival {
 	case "gorilla":
@@ -156,7 +156,7 @@ func (b *bench) measureLiveServer(ctx context.Context, e liveEngine) error {
 	if err := order(fmt.Sprint("rate=", liveRate)); err != nil {
 		return err
 	}
-	if err := pause(ctx, b.turn/2); err != nil { // warm
+	if err := pause(ctx, b.turn/2); err != nil { // warm up
 		return err
 	}
 	if row.steady, err = measureTurn(ctx, server.PID, clients, 2*b.turn); err != nil {
@@ -214,7 +214,7 @@ func (b *bench) measureStalled(ctx context.Context, pid int, addr, controlAddr s
 		return err
 	}
 	defer stalled.stop()
-	if err := pause(ctx, 12*time.Second); err != nil { // until the buffers of all are full
+	if err := pause(ctx, 12*time.Second); err != nil { // until all buffers are full
 		return err
 	}
 	if r.while, err = measureTurn(ctx, pid, clients, b.turn); err != nil {
@@ -248,7 +248,7 @@ func (b *bench) measureStalled(ctx context.Context, pid int, addr, controlAddr s
 	return nil
 }
 
-// control sets something of a live server, or asks it for something, which goes into into unless that is nil.
+// control sends a setting or a query to a live server. It decodes the response unless into is nil.
 func control(ctx context.Context, addr, query string, into any) error {
 	text, err := get(ctx, "http://"+addr+"/control?"+query)
 	if err != nil || into == nil {
@@ -257,8 +257,8 @@ func control(ctx context.Context, addr, query string, into any) error {
 	return json.Unmarshal(text, into)
 }
 
-// held is what a live server holds on its heap and stacks, and the kernel's TCP, in bytes. A hundred clients are lost in what the server's
-// resident memory changes by from one collection to the next.
+// held returns the bytes in a live server's heap and stacks, and in the kernel's TCP. Resident memory would not do: it
+// varies more between collections than a hundred clients add.
 func held(ctx context.Context, addr string) (server, kernel int64, err error) {
 	var told struct{ Memory int64 }
 	if err := control(ctx, addr, "memory=1", &told); err != nil {
@@ -268,7 +268,7 @@ func held(ctx context.Context, addr string) (server, kernel int64, err error) {
 	return told.Memory, kernel, err
 }
 
-// measureDrain stops the server under load, with another one to go to.
+// measureDrain stops the server under load, while the clients have another server to move to.
 func (b *bench) measureDrain(
 	ctx context.Context, e liveEngine, server *process, controlAddr string, clients []*fleet,
 ) error {

@@ -23,31 +23,31 @@ import (
 	"github.com/gobwas/ws"
 )
 
-// liveClients are many connections in one process. They speak the protocol of what is measured.
+// liveClients runs many connections in one process. They speak the protocol of the measured server.
 type liveClients struct {
 	addr       string
 	centrifuge bool
-	numbers    bool // stores are called by their number
+	numbers    bool // stores are named by number
 	stores     int
 
 	counting    atomic.Bool
 	messages    atomic.Int64
-	ages        [20_001]atomic.Int64 // of messages, by 50 µs
+	ages        [20_001]atomic.Int64 // histogram of message ages, in steps of 50 µs
 	subscribed  atomic.Int64
 	lost, moved atomic.Int64
-	gate        chan struct{} // stalled ones read once it is closed
+	gate        chan struct{} // stalled clients read once it is closed
 	talks       sync.WaitGroup
 	all         []*liveClient
 }
 
 const ageStep = 50 // µs
 
-// liveClient is one of them, which may change its connection.
+// liveClient is one client. It may move to another connection.
 type liveClient struct {
 	owner  *liveClients
 	follow []int
 	mu     sync.Mutex
-	last   []int64  // lengths, by place in follow; guarded by mu
+	last   []int64  // lengths, indexed like follow; guarded by mu
 	conn   net.Conn // in use; guarded by mu
 }
 
@@ -58,7 +58,8 @@ type liveReport struct {
 	Wrong, Checked                    int
 }
 
-// clientsLive keeps connections open and obeys the lines on stdin: begin, end, read, values SERVER. It answers each with JSON.
+// clientsLive keeps connections open and reads commands from stdin: begin, end, read, values SERVER. It answers each
+// with JSON.
 func clientsLive(ctx context.Context, args []string, stdout io.Writer) error {
 	f := flag.NewFlagSet("live-clients", flag.ContinueOnError)
 	c := &liveClients{gate: make(chan struct{})}
@@ -79,7 +80,7 @@ func clientsLive(ctx context.Context, args []string, stdout io.Writer) error {
 	if !*stall {
 		close(c.gate)
 	}
-	dial := make(chan struct{}, 64) // at a time
+	dial := make(chan struct{}, 64) // bounds concurrent dials
 	for i := range *n {
 		cl := &liveClient{owner: c}
 		for len(cl.follow) < *each {
@@ -141,7 +142,7 @@ func clientsLive(ctx context.Context, args []string, stdout io.Writer) error {
 	return lines.Err()
 }
 
-// check holds what every client saw last against what the server has.
+// check compares each client's last values with the server's.
 func (c *liveClients) check(ctx context.Context, server string) (wrong, checked int, err error) {
 	var want []int64
 	if err := control(ctx, server, "values=1", &want); err != nil {
@@ -169,12 +170,12 @@ func (cl *liveClient) id(store int) string {
 	return string(storeID(store))
 }
 
-// run follows over one connection until it ends.
+// run follows the stores over one connection until it ends.
 func (cl *liveClient) run(ctx context.Context, addr string, opened func()) {
 	var once sync.Once
 	open := func() { once.Do(opened) }
 	defer open()
-	receive := 0 // the kernel's choice
+	receive := 0 // the kernel's default
 	select {
 	case <-cl.owner.gate:
 	default:
@@ -239,7 +240,7 @@ func (cl *liveClient) run(ctx context.Context, addr string, opened func()) {
 	}
 }
 
-// arrived is when a connection has its snapshot: the one before is not needed any more.
+// arrived is called when a connection has its snapshot. The previous connection is then no longer needed.
 func (cl *liveClient) arrived(conn net.Conn) {
 	cl.mu.Lock()
 	before := cl.conn
@@ -252,7 +253,7 @@ func (cl *liveClient) arrived(conn net.Conn) {
 	}
 }
 
-// take notes the values of a message, and how old they are.
+// take records a message's values and their age.
 func (cl *liveClient) take(conn net.Conn, message []byte) {
 	now := time.Now().UnixMicro()
 	cl.mu.Lock()
@@ -297,7 +298,7 @@ func (cl *liveClient) take(conn net.Conn, message []byte) {
 	}
 }
 
-// move opens another connection where the message says, some time within what it says.
+// move opens a new connection to the message's address, at some point within the message's time limit.
 func (cl *liveClient) move(ctx context.Context, message []byte) {
 	var m struct {
 		Regions []struct{ URL string }
@@ -332,7 +333,7 @@ func (cl *liveClient) subscribe(conn net.Conn) error {
 		ws.MaskFrame(ws.NewTextFrame([]byte(`{"op":"subscribe","stores":[`+strings.Join(names, ",")+`]}`))))
 }
 
-// dialSocket opens a WebSocket; receive bounds what the kernel keeps for a client that does not read.
+// dialSocket opens a WebSocket. receive bounds the kernel's receive buffer, for a client that does not read.
 func dialSocket(addr string, receive int) (net.Conn, *bufio.Reader, error) {
 	dialer := net.Dialer{Timeout: 30 * time.Second, Control: func(_, _ string, raw syscall.RawConn) (err error) {
 		if receive > 0 {

@@ -25,17 +25,17 @@ import (
 	"github.com/shortline/shortline/replication"
 )
 
-// liveServer is the node's own server and hub over invented stores, whose queues it changes as often as it is told to.
+// liveServer runs the node's real server and hub on invented stores. It changes their queues at the requested rate.
 type liveServer struct {
 	data      *dataset
 	view      replication.View
 	revs      []uint64
-	rate, hot atomic.Int64 // updates a second, of any store but the first, and of the first
+	rate, hot atomic.Int64 // updates a second: hot for the first store, rate for the rest
 	to        atomic.Pointer[string]
 	values    []atomic.Int64 // the length of each queue; -1: never set
 }
 
-// Elsewhere is part of edge.Elsewhere.
+// Elsewhere implements edge.Elsewhere.
 func (s *liveServer) Elsewhere(*geo.Point) []edge.LiveRegion {
 	if to := s.to.Load(); to != nil {
 		return []edge.LiveRegion{{Name: "other", URL: *to}}
@@ -96,7 +96,8 @@ func serveLive(ctx context.Context, args []string, stdout io.Writer) error {
 	return group.Wait()
 }
 
-// control sets the rates and where to send clients, and tells the number of goroutines, the memory in use, or all values.
+// control sets the rates and the address to which clients move. It reports the number of goroutines, the memory in use,
+// or all values.
 func (s *liveServer) control(w http.ResponseWriter, r *http.Request) {
 	for name, v := range map[string]*atomic.Int64{"rate": &s.rate, "hot": &s.hot} {
 		if n, err := strconv.Atoi(r.FormValue(name)); err == nil {
@@ -115,18 +116,18 @@ func (s *liveServer) control(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	told := map[string]int{"goroutines": runtime.NumGoroutine()}
-	if r.FormValue("memory") != "" { // what is held, without what waits to be collected
+	if r.FormValue("memory") != "" { // live memory, without garbage
 		var m runtime.MemStats
 		runtime.GC()
-		runtime.GC() // what pools hold goes with the second one
+		runtime.GC() // the second collection empties the pools
 		runtime.ReadMemStats(&m)
 		told["memory"] = int(m.HeapAlloc + m.StackInuse)
 	}
 	_ = json.NewEncoder(w).Encode(told)
 }
 
-// update applies changes as a feed does, until it is stopped. The length of a queue is the time, in microseconds within the
-// second: whoever gets it can tell how old it is.
+// update applies changes as a feed does, until it is stopped. A queue's length is the current microsecond within the
+// second, so a client can compute the update's age.
 func (s *liveServer) update(stopped <-chan struct{}) {
 	const tick = 5 * time.Millisecond
 	ticker := time.NewTicker(tick)

@@ -18,18 +18,18 @@ import (
 	"time"
 )
 
-// load is what a load generator saw.
+// load is a load generator's result.
 type load struct {
 	requests int
 	took     time.Duration
-	failed   int // no answer, or not a good one
+	failed   int // no response, or a bad one
 	p50, p99 time.Duration
 }
 
-// loadLine is how either generator tells its result.
+// loadLine is the format in which both generators print their result.
 const loadLine = "LOAD requests=%d took_us=%d failed=%d p50_us=%d p99_us=%d"
 
-// script asks queries from a file in random order.
+// script sends queries from a file in random order.
 const script = `
 local requests = {}
 function init(args)
@@ -39,15 +39,16 @@ end
 function request() return requests[math.random(#requests)] end
 ` + doneScript
 
-// doneScript is the end of each script of wrk: it prints a loadLine.
+// doneScript ends every wrk script. It prints a loadLine.
 const doneScript = `function done(summary, latency, _)
   local e = summary.errors
-  io.write(string.format("LOAD requests=%d took_us=%d failed=%d p50_us=%d p99_us=%d\n", summary.requests, summary.duration,
-    e.connect + e.read + e.write + e.status + e.timeout, latency:percentile(50), latency:percentile(99)))
+  io.write(string.format("LOAD requests=%d took_us=%d failed=%d p50_us=%d p99_us=%d\n", summary.requests,
+    summary.duration, e.connect + e.read + e.write + e.status + e.timeout,
+    latency:percentile(50), latency:percentile(99)))
 end
 `
 
-// generator makes load from a process of its own: wrk if there is one, else this program.
+// generator sends load from a separate process: wrk if it is installed, or else this program.
 type generator struct {
 	wrk         string // path; empty: none
 	connections int
@@ -60,7 +61,7 @@ func (g *generator) name() string {
 	return strings.Join(strings.Fields(firstLine(g.wrk, "-v"))[:2], " ")
 }
 
-// run asks the server for a while, with the queries of a file in random order.
+// run sends the queries of a file to the server in random order, for the duration d.
 func (g *generator) run(ctx context.Context, addr, urls string, d time.Duration, seed int) (load, error) {
 	if g.wrk != "" {
 		return runWrk(ctx, script, g.connections, d, "http://"+addr, urls, fmt.Sprint(seed))
@@ -74,7 +75,7 @@ func (g *generator) run(ctx context.Context, addr, urls string, d time.Duration,
 		"-for", d.String(), "-seed", fmt.Sprint(seed)))
 }
 
-// runWrk runs wrk with a script and what that takes.
+// runWrk runs wrk with a script and the script's arguments.
 func runWrk(
 	ctx context.Context, script string, connections int, d time.Duration, url string, args ...string,
 ) (load, error) {
@@ -87,9 +88,9 @@ func runWrk(
 	if err = errors.Join(err, file.Close()); err != nil {
 		return load{}, err
 	}
-	seconds := (d + time.Second - 1) / time.Second // it knows no fractions
-	return runLoad(exec.CommandContext(ctx,
-		"wrk", append([]string{"-t1", fmt.Sprintf("-c%d", connections), fmt.Sprintf("-d%ds", seconds),
+	seconds := (d + time.Second - 1) / time.Second // wrk takes whole seconds
+	return runLoad(exec.CommandContext(ctx, "wrk",
+		append([]string{"-t1", fmt.Sprintf("-c%d", connections), fmt.Sprintf("-d%ds", seconds),
 			"--timeout", "10s", "-s", file.Name(), url, "--"}, args...)...))
 }
 
@@ -160,7 +161,7 @@ func generateLoad(ctx context.Context, args []string, stdout io.Writer) error {
 	return err
 }
 
-// one asks over one connection until ctx ends and returns how long each answer took.
+// one sends requests over one connection until ctx ends, and returns their latencies.
 func one(ctx context.Context, addr string, paths []string, r *rand.Rand) ([]time.Duration, error) {
 	conn, err := net.Dial("tcp", addr)
 	if err != nil {

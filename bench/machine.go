@@ -14,16 +14,16 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// machine is what the figures depend on.
+// machine describes the machine on which the figures were measured.
 type machine struct {
 	lines []string
 	began usage
 }
 
-// usage is CPU time since the machine and this process began, in all.
+// usage is the total CPU time of the machine and of this process, each since its start.
 type usage struct{ busy, stolen, idle, total, own time.Duration }
 
-// usageNow is zero where it cannot be told.
+// usageNow returns the current usage. Values that are not available are zero.
 func usageNow() usage {
 	var u usage
 	for _, who := range []int{unix.RUSAGE_SELF, unix.RUSAGE_CHILDREN} {
@@ -35,7 +35,7 @@ func usageNow() usage {
 	text, _ := os.ReadFile("/proc/stat")
 	line, _, _ := strings.Cut(string(text), "\n")
 	for i, f := range strings.Fields(line) {
-		n, _ := strconv.ParseInt(f, 10, 64) // the first field is a name, hence nothing
+		n, _ := strconv.ParseInt(f, 10, 64) // the first field is a name and gives 0
 		d := time.Duration(n) * (time.Second / ticks)
 		switch i {
 		case 1, 2, 3, 6, 7: // user, nice, system, irq, softirq
@@ -44,8 +44,8 @@ func usageNow() usage {
 			u.stolen += d
 		case 4:
 			u.idle += d
-		case 5: // waiting
-		default: // guests are counted as user too
+		case 5: // iowait
+		default: // guest time is already part of user time
 			continue
 		}
 		u.total += d
@@ -53,8 +53,9 @@ func usageNow() usage {
 	return u
 }
 
-// disturbed tells what share of the machine's CPU time others have used since the run began: other processes here, and
-// other machines on the same host. What this run started has to have ended. It is NaN where it cannot be told.
+// disturbed returns the share of the machine's CPU time that others have used since the run began, or NaN if it is
+// unknown. Others are processes on this machine and machines on the same host. All processes that this run started must
+// have ended.
 func (m *machine) disturbed() float64 {
 	now := usageNow()
 	others := (now.busy - m.began.busy) - (now.own - m.began.own) + (now.stolen - m.began.stolen)

@@ -1,10 +1,13 @@
-// Command bench measures Shortline beside what it could be replaced by, on one machine, in one run: the index against
-// brute force, Redis and PostGIS on the same stores and queries, and the HTTP node against a bare handler that knows its
-// answer beforehand. It prints tables in markdown; -o puts them into docs/performance.md.
+// Command bench compares Shortline with its alternatives, on one machine and in one run. It compares the index with
+// brute force, Redis and PostGIS on the same stores and queries. It compares the HTTP node with a bare handler that
+// sends a canned response. It prints Markdown tables, and -o puts them into docs/performance.md.
 //
-// It promises that everything it starts and every folder it makes is gone when it ends, that rivals run in turns within
-// seconds of each other, that what can be skipped is skipped with a line in the report, and that no figure stands without
-// a check of the answers. It brings its own stores and needs no data, no network and no configuration.
+// It brings its own stores and needs no data, network or configuration. It promises:
+//
+//   - Every process that it starts and every folder that it makes is gone when it ends.
+//   - Rivals run in turns, within seconds of each other.
+//   - A part that is skipped gets a line in the report.
+//   - No figure is reported without a check of the answers.
 package main
 
 import (
@@ -42,16 +45,16 @@ func mainExit() int {
 // config is the command line.
 type config struct {
 	stores          int
-	checks          int // questions of the comparison with brute force
+	checks          int // questions compared with brute force
 	huge            bool
 	parts           []string
 	output          string
 	rounds          int
-	turn            time.Duration // of one measurement of HTTP
+	turn            time.Duration // length of one HTTP measurement
 	connections     int
 	urls            int
 	budget          time.Duration // for one engine and radius
-	updates         int           // a second
+	updates         int           // per second
 	turns           int           // pairs of turns with and without updates
 	updateTurn      time.Duration
 	liveConnections int
@@ -66,7 +69,7 @@ type config struct {
 	command      string // for the report
 }
 
-// parts are what -parts can name, in the order in which they run.
+// parts are the values that -parts accepts, in the order in which they run.
 var parts = []string{"index", "engines", "updates", "http", "writes", "visibility", "start", "live", "import", "tills",
 	"truth", "held", "failover", "soak"}
 
@@ -113,11 +116,12 @@ func parseFlags(args []string, stderr io.Writer) (*config, error) {
 	})
 	c.command = "go run ./bench" + strings.ReplaceAll(c.command, "=true", "")
 	if *quick {
-		for name, value := range map[string]string{"stores": "25000", "checks": "2000", "rounds": "3", "turn": "1s",
-			"urls":   "10000",
-			"budget": "500ms", "turns": "3", "live-connections": "1500", "tills": "1000", "till-period": "6s"} {
+		for name, value := range map[string]string{
+			"stores": "25000", "checks": "2000", "rounds": "3", "turn": "1s", "urls": "10000",
+			"budget": "500ms", "turns": "3", "live-connections": "1500", "tills": "1000", "till-period": "6s",
+		} {
 			if !given[name] {
-				_ = f.Set(name, value) // it is a flag's, of its form
+				_ = f.Set(name, value) // the names and values above are valid
 			}
 		}
 		c.updateTurn /= 2
@@ -157,14 +161,13 @@ func (c *config) validate() error {
 	return errors.Join(append(faults, c.failoverSettings.validate())...)
 }
 
-// processes are the programs that it starts itself, by their name.
+// processes are the child processes that bench starts, by name.
 var processes = map[string]func(ctx context.Context, args []string, stdout io.Writer) error{
 	"serve-canned": serveCanned, "serve-nearby": serveNearby, "serve-live": serveLive,
 	"live-clients": clientsLive, "failover-load": generateSteady, "load": generateLoad, "tills": runTills,
 }
 
-// run is the whole program but for signals. Its first argument may be the name of one of the processes that it starts
-// itself.
+// run is the whole program except for signal handling. The first argument may name one of the child processes.
 func run(ctx context.Context, args []string, stdout, stderr io.Writer) error {
 	if len(args) > 0 && processes[args[0]] != nil {
 		return processes[args[0]](ctx, args[1:], stdout)
@@ -174,7 +177,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) error {
 		return err
 	}
 	b := &bench{config: c, log: stderr, began: time.Now()}
-	if c.output != "" { // better now than after ten minutes
+	if c.output != "" { // fail now, not after ten minutes
 		if _, err := splice(c.output, nil); err != nil {
 			return err
 		}
@@ -201,7 +204,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) error {
 	return nil
 }
 
-// bench is one run and what it found.
+// bench is one run with its results.
 type bench struct {
 	*config
 	log   io.Writer
@@ -209,7 +212,7 @@ type bench struct {
 
 	data    *dataset
 	machine machine
-	near    []question // close to stores; every part asks these
+	near    []question // questions close to stores, used by every part
 	index   indexResults
 	engines engineResults
 	updated updateResults
@@ -224,7 +227,7 @@ type bench struct {
 
 	free, held heldResult
 
-	few       *dataset // of the part about failovers
+	few       *dataset // for the part "failover"
 	failovers []*failoverSeries
 	tilled    *tillResults
 	truth     *truthResults
@@ -241,7 +244,7 @@ func (b *bench) measure(ctx context.Context) (err error) {
 	b.machine = describeMachine()
 	if slices.ContainsFunc(b.parts, func(p string) bool {
 		return !slices.Contains([]string{"writes", "tills", "truth", "held", "failover", "soak"}, p)
-	}) { // those have stores of their own
+	}) { // those parts have their own stores
 		b.say("inventing %s stores", thousands(b.stores))
 		if b.data, err = newDataset(b.stores); err != nil {
 			return err

@@ -32,15 +32,15 @@ type visibleResult struct {
 	wan      bool
 	acked    []time.Duration // from sending to the answer
 	visible  []time.Duration // from the answer until every node of all regions had it
-	farthest time.Duration   // round trip between the primary and the region that is farthest from it; 0 without wan
+	farthest time.Duration   // round trip from the primary to the farthest region; 0 without wan
 }
 
 // startResult is a node's start on a database with stores.
 type startResult struct {
 	stores int
 	ready  time.Duration // from the start of the process to its ready line
-	live   float64       // bytes a store on the heap after a collection
-	bytes  float64       // resident memory a store, less that of a node without stores
+	live   float64       // heap bytes per store after a collection
+	bytes  float64       // resident memory per store, minus that of an empty node
 }
 
 // buildProgram builds the shortline binary into a folder that the caller removes.
@@ -57,7 +57,7 @@ func buildProgram(ctx context.Context) (program, dir string, err error) {
 	return program, dir, nil
 }
 
-// withPlanet runs fn on a planet of its own.
+// withPlanet runs fn on a new planet.
 func (b *bench) withPlanet(ctx context.Context, o planet.Options, fn func(*planet.Planet) error) (err error) {
 	program, dir, err := buildProgram(ctx)
 	defer func() { _ = os.RemoveAll(dir) }()
@@ -73,7 +73,7 @@ func (b *bench) withPlanet(ctx context.Context, o planet.Options, fn func(*plane
 	if err := fn(p); err != nil {
 		return err
 	}
-	// Stop would kill the databases. Their CPU time would then never reach this process, and count as that of others.
+	// Stop would kill the databases. Their CPU time would then be attributed to others, not to this process.
 	var nodes errgroup.Group
 	for _, n := range p.Nodes() {
 		nodes.Go(n.Stop)
@@ -91,8 +91,8 @@ const (
 	visiblePause      = 15 * time.Millisecond
 )
 
-// measureVisibility sends updates one by one to each region, and asks every node with the token of the answer: it answers
-// as soon as it has the update.
+// measureVisibility sends updates one by one to each region. It then reads from every node with the response's token,
+// so the node answers as soon as it has the update.
 func (b *bench) measureVisibility(ctx context.Context) error {
 	if err := planet.Available(); err != nil {
 		b.say("visibility: skipped: %v", err)
@@ -128,15 +128,15 @@ func (b *bench) measureVisibility(ctx context.Context) error {
 	return nil
 }
 
-// fewStores are written by several nodes at once. With fifty of them, reported five times a second each, what would be measured is how commits
-// wait for one another's rows.
+// fewStores is the number of stores that several nodes write at once. With only fifty, each reported five times a
+// second, the run would measure how commits wait for row locks.
 const fewStores = 1000
 
 func putFew(ctx context.Context, p *planet.Planet, d *dataset) error {
 	return bringIn(ctx, p.Nodes()[0].API(), p.AdminKey(), fewStores, d.store)
 }
 
-// bringIn makes so many stores through the API.
+// bringIn creates n stores through the API.
 func bringIn(ctx context.Context, api, key string, n int, store func(i int) shortline.Store) error {
 	c, err := client.New(client.Config{Server: api, Key: key, Timeout: time.Minute})
 	if err != nil {
@@ -204,7 +204,7 @@ func (b *bench) visibleFrom(ctx context.Context, p *planet.Planet, r *planet.Reg
 		if err := shownByAll(ctx, nodes, id, length); err != nil {
 			return err
 		}
-		if i >= 10 { // connections are there by now
+		if i >= 10 { // the first updates open the connections
 			res.acked, res.visible = append(res.acked, answered.Sub(sent)), append(res.visible, time.Since(answered))
 		}
 		time.Sleep(visiblePause)
@@ -289,7 +289,7 @@ func (b *bench) load(ctx context.Context, db *planet.Database) (err error) {
 	return g.Wait()
 }
 
-// collected collects a node's garbage and returns its metrics after that.
+// collected runs a node's garbage collector and then returns its metrics.
 func collected(ctx context.Context, admin string) (string, error) {
 	if _, err := get(ctx, admin+"/debug/pprof/heap?gc=1"); err != nil {
 		return "", err
@@ -298,7 +298,7 @@ func collected(ctx context.Context, admin string) (string, error) {
 	return string(text), err
 }
 
-// metric is one without labels in a node's metrics.
+// metric returns the value of a metric without labels.
 func metric(text, name string) (n float64, err error) {
 	_, rest, ok := strings.Cut(text, "\n"+name+" ")
 	if !ok {
@@ -308,7 +308,7 @@ func metric(text, name string) (n float64, err error) {
 	return n, err
 }
 
-// residentBytes is a process' memory as the kernel counts it, 0 where that is not known.
+// residentBytes returns a process's resident memory, or 0 if it is unknown.
 func residentBytes(pid int) float64 {
 	kib, _ := strconv.ParseFloat(strings.TrimSuffix(field(fmt.Sprintf("/proc/%d/status", pid), "VmRSS"), " kB"), 64)
 	return kib * 1024
@@ -352,7 +352,7 @@ func quantiles(all []time.Duration) string {
 	return fmt.Sprintf("%s (%s)", millis(quantile(all, 0.5)), millis(quantile(all, 0.99)))
 }
 
-// quantile is 0 for nothing.
+// quantile returns the zero value for an empty slice.
 func quantile[T cmp.Ordered](all []T, q float64) (none T) {
 	if len(all) == 0 {
 		return none

@@ -14,11 +14,11 @@ import (
 	"github.com/shortline/shortline/regions"
 )
 
-// seenResult is how long updates sent to one region took until a live client of another had them.
+// seenResult is how long updates sent to one region took to reach a live client in another.
 type seenResult struct {
 	from, at regions.ID
 	wan      bool
-	way      time.Duration   // what the planet delays them: to the primary, and from there to the other region; see seenLive
+	way      time.Duration   // simulated delay to the primary and on to the other region; see seenLive
 	took     []time.Duration // from sending to the message
 }
 
@@ -62,12 +62,14 @@ func (b *bench) seenLive(ctx context.Context, p *planet.Planet, from *planet.Reg
 		results[i] = seenResult{from: from.ID, at: r.ID, wan: wan}
 		if wan {
 			results[i].way = (p.RoundTrip(from.ID, p.Primary()) + p.RoundTrip(p.Primary(), r.ID)) / 2
-			if r.ID == p.Primary() { // there a commit is seen only once a standby has it; a standby may show it before that is known
+			// The primary shows a commit only after a standby confirms it. A standby may show it before the
+			// confirmation arrives.
+			if r.ID == p.Primary() {
 				results[i].way += nearestStandby(p)
 			}
 		}
 	}
-	// all waits until every region has told of a length.
+	// all waits until every region has delivered the length.
 	all := func(length int, tell func(seen)) error {
 		limit := time.After(20 * time.Second)
 		for missing := len(results); missing > 0; {
@@ -101,7 +103,7 @@ func (b *bench) seenLive(ctx context.Context, p *planet.Planet, from *planet.Reg
 			return fmt.Errorf("update at %s: %w", from.ID, err)
 		}
 		err := all(length, func(s seen) {
-			if i >= 10 { // connections are there by now
+			if i >= 10 { // the first updates open the connections
 				results[s.region].took = append(results[s.region].took, s.at.Sub(sent))
 			}
 		})

@@ -14,8 +14,8 @@ import (
 	"github.com/shortline/shortline/internal/planet"
 )
 
-// nearestSQL asks as PostGIS's manual advises: the bound and the order both come from the GiST index. The order is by the
-// sphere in any case; the last argument of ST_DWithin chooses between the ellipsoid and the sphere for the bound.
+// nearestSQL is the query that the PostGIS manual recommends: the GiST index serves both the bound and the order. The
+// order always uses the sphere. The last argument of ST_DWithin chooses the ellipsoid or the sphere for the bound.
 const nearestSQL = `SELECT id, geog <-> ST_SetSRID(ST_MakePoint($1, $2), 4326)::geography AS distance FROM stores
 WHERE ST_DWithin(geog, ST_SetSRID(ST_MakePoint($1, $2), 4326)::geography, $3, %t)
 ORDER BY geog <-> ST_SetSRID(ST_MakePoint($1, $2), 4326)::geography LIMIT $4`
@@ -26,7 +26,7 @@ type postgis struct {
 	backend int
 }
 
-// startPostGIS makes a database of its own, which is asked through a Unix socket.
+// startPostGIS creates a new database, which is queried through a Unix socket.
 func startPostGIS(ctx context.Context, b *bench) (_ engine, err error) {
 	if _, err := launch.FindPostgres(""); err != nil {
 		return nil, &skipped{why: err.Error()}
@@ -40,8 +40,7 @@ func startPostGIS(ctx context.Context, b *bench) (_ engine, err error) {
 	e.server, err = planet.StartPostgres(ctx,
 		planet.PostgresConfig{Name: "postgis", NoFsync: true, Settings: map[string]string{
 			"shared_buffers": "1GB", "maintenance_work_mem": "512MB", "max_wal_size": "8GB", "jit": "off",
-			"autovacuum":                      "off",
-			"max_parallel_workers_per_gather": "0", "random_page_cost": "1.1"}})
+			"autovacuum": "off", "max_parallel_workers_per_gather": "0", "random_page_cost": "1.1"}})
 	if err != nil {
 		return nil, err
 	}
@@ -122,7 +121,7 @@ func (e *postgis) ask(ctx context.Context, sql string, qs []question) ([][]answe
 	return out, results.Close()
 }
 
-// pid is the process that serves the one connection. The others (checkpointer, writer) have nothing to do while it reads.
+// pid returns the backend of the one connection. The other processes (checkpointer, writer) are idle during reads.
 func (e *postgis) pid() int { return e.backend }
 
 func (e *postgis) stop() {

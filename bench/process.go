@@ -34,7 +34,7 @@ func (p *process) stop() {
 	<-p.Exited
 }
 
-// tail keeps the last of what a process printed, for its errors.
+// tail keeps the end of a process's output, for error messages.
 type tail struct {
 	mu   sync.Mutex
 	kept []byte // guarded by mu
@@ -65,7 +65,7 @@ type lines struct {
 	rest []byte
 }
 
-// Write drops lines that nobody takes.
+// Write drops lines that are not received.
 func (l *lines) Write(p []byte) (int, error) {
 	l.rest = append(l.rest, p...)
 	for {
@@ -81,7 +81,7 @@ func (l *lines) Write(p []byte) (int, error) {
 	}
 }
 
-// serveSelf starts this program again as a server and returns what stands after "ready" in the line that it prints.
+// serveSelf starts this program again as a server. It returns the words after "ready" in the server's ready line.
 func serveSelf(ctx context.Context, args ...string) (*process, []string, error) {
 	self, err := os.Executable()
 	if err != nil {
@@ -90,10 +90,11 @@ func serveSelf(ctx context.Context, args ...string) (*process, []string, error) 
 	return serveProgram(ctx, exec.Command(self, args...))
 }
 
-// serveProgram is serveSelf for another program, of whose cmd it takes the environment and the input. The program runs until
-// stop is called or ctx ends: then it gets SIGTERM, and is killed if that does not help within ten seconds. On Linux it also
-// gets the signal when this process dies. It is in a process group of its own, so that Ctrl-C reaches this process alone,
-// which then stops everything in order.
+// serveProgram is serveSelf for another program. It uses the environment and input of cmd.
+//
+// The program runs until stop is called or ctx ends. It then gets SIGTERM, and is killed if it still runs ten seconds
+// later. On Linux it also gets the signal when this process dies. It has its own process group, so Ctrl-C reaches only
+// this process, which then stops everything in order.
 func serveProgram(ctx context.Context, cmd *exec.Cmd) (*process, []string, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	p := &process{name: filepath.Base(cmd.Path) + " " + cmd.Args[1], cancel: cancel, output: new(tail),
@@ -171,7 +172,7 @@ func (w *worker) ask(line string, into any) error {
 	}
 }
 
-// ticks is how finely Linux tells CPU time in /proc: USER_HZ is 100 on every architecture that Go has.
+// ticks is the resolution of CPU time in Linux's /proc. USER_HZ is 100 on every architecture that Go supports.
 const ticks = 100
 
 // cpuOf is the CPU time, user and system, that a process has used with all its threads.
@@ -184,7 +185,7 @@ func cpuOf(pid int) (time.Duration, error) {
 }
 
 func parseStat(stat string) (time.Duration, error) {
-	// The name stands in parentheses and may hold anything.
+	// The process name is in parentheses and may contain any character.
 	fields := strings.Fields(stat[strings.LastIndexByte(stat, ')')+1:])
 	if len(fields) < 13 {
 		return 0, fmt.Errorf("too few fields in %q", stat)
@@ -200,7 +201,7 @@ func parseStat(stat string) (time.Duration, error) {
 	return time.Duration(sum) * (time.Second / ticks), nil
 }
 
-// firstLine runs a command that says its version.
+// firstLine runs a command that prints its version, and returns the first line.
 func firstLine(name string, args ...string) string {
 	out, _ := exec.Command(name, args...).CombinedOutput() // wrk exits with 1
 	line, _, _ := strings.Cut(string(out), "\n")

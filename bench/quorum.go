@@ -9,15 +9,15 @@ import (
 	"github.com/shortline/shortline/internal/planet"
 )
 
-// quorumLoads are clients that send one update a request to a node of the primary region.
+// quorumLoads are groups of clients that send one update per request to a node of the primary region.
 var quorumLoads = [...]quorumLoad{{clients: 1}, {clients: 64}, {clients: 1000, pause: time.Second}, {clients: 1000}}
 
 type quorumLoad struct {
 	clients int
-	pause   time.Duration // of each between an answer and its next update, in the mean; 0: it sends as fast as it is answered
+	pause   time.Duration // mean time from a response to the client's next update; 0: no pause
 }
 
-// quorumResult is how they fared where a standby of another region confirms each commit.
+// quorumResult is the result of one load when a standby in another region confirms each commit.
 type quorumResult struct {
 	wan     bool
 	clients quorumLoad
@@ -25,7 +25,7 @@ type quorumResult struct {
 	nearest time.Duration // round trip between the primary and the nearest standby; 0 without wan
 }
 
-// quorumGrace is what an update may take beyond the round trip to the nearest standby.
+// quorumGrace is how much longer an update may take than the round trip to the nearest standby.
 const quorumGrace = 25 * time.Millisecond
 
 func (b *bench) measureQuorum(ctx context.Context, p *planet.Planet, wan bool) error {

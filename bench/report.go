@@ -14,7 +14,7 @@ import (
 	"github.com/shortline/shortline/geo"
 )
 
-// The generated part of a page stands between these lines.
+// These lines enclose the generated part of a page.
 const (
 	marker    = "<!-- bench: everything from here to the end marker is written by go run ./bench -o -->"
 	endMarker = "<!-- bench: end -->"
@@ -35,7 +35,7 @@ func splice(file string, text []byte) ([]byte, error) {
 }
 
 func (b *bench) write(w io.Writer) {
-	if !slices.Equal(b.parts, []string{"truth"}) { // that says the same on every machine
+	if !slices.Equal(b.parts, []string{"truth"}) { // its results do not depend on the machine
 		b.writeRun(w)
 	}
 	b.writeIndex(w)
@@ -171,7 +171,7 @@ func (m *mistakes) remark() string {
 	return s + fmt.Sprintf("; distances off by up to %s", length(m.worst))
 }
 
-// length is a distance for people.
+// length formats a distance for people.
 func length(d geo.Metres) string {
 	switch {
 	case d < 0.0005:
@@ -242,7 +242,7 @@ type printer struct{ io.Writer }
 
 func (p printer) line(format string, args ...any) { _, _ = fmt.Fprintf(p, format+"\n", args...) }
 
-// text is a paragraph.
+// text writes a paragraph.
 func (p printer) text(format string, args ...any) { p.line(format+"\n", args...) }
 
 func (p printer) row(cells ...string) { p.line("%s", "| "+strings.Join(cells, " | ")+" |") }
@@ -281,7 +281,7 @@ func plural(n int, what string) string {
 	return thousands(n) + " " + what + "s"
 }
 
-// thousands has a comma for every three digits.
+// thousands formats n with commas between groups of three digits.
 func thousands(n int) string {
 	s := strconv.Itoa(n)
 	for at := len(s) - 3; at > 0 && s[at-1] != '-'; at -= 3 {

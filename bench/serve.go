@@ -21,8 +21,8 @@ import (
 	"github.com/shortline/shortline/replication"
 )
 
-// serveCanned answers every nearby query and every report of a queue with the bytes of a file: a bare echo with one route, no middleware, and the
-// standard library's server as it comes. That is as cheap as an answer on this stack can be.
+// serveCanned answers every nearby query and queue report with the bytes of a file. It uses a bare echo router with one
+// route, no middleware, and the standard library's default server. No response on this stack can be cheaper.
 func serveCanned(ctx context.Context, args []string, stdout io.Writer) error {
 	f := flag.NewFlagSet("serve-canned", flag.ContinueOnError)
 	file := f.String("body", "", "file with the answer")
@@ -36,7 +36,7 @@ func serveCanned(ctx context.Context, args []string, stdout io.Writer) error {
 	e := echo.New()
 	length := fmt.Sprint(len(body))
 	answer := func(c echo.Context) error {
-		c.Response().Header().Set(echo.HeaderContentLength, length) // a long answer would be chunked without it, which costs more
+		c.Response().Header().Set(echo.HeaderContentLength, length) // avoids the cost of chunking a long response
 		return c.JSONBlob(http.StatusOK, body)
 	}
 	e.GET("/v1/nearby", answer)
@@ -68,8 +68,8 @@ func serveCanned(ctx context.Context, args []string, stdout io.Writer) error {
 	return group.Wait()
 }
 
-// serveNearby is the node's own handler, server and catalog, with the invented stores instead of a database: the details
-// cache holds all of them once they were asked for, so what is measured is the steady state.
+// serveNearby runs the node's real handler, server and catalog on the invented stores, without a database. The details
+// cache keeps every store after its first request, so the run measures the steady state.
 func serveNearby(ctx context.Context, args []string, stdout io.Writer) error {
 	f := flag.NewFlagSet("serve-nearby", flag.ContinueOnError)
 	n := f.Int("stores", 1_000_000, "how many stores")
@@ -110,16 +110,16 @@ func serveNearby(ctx context.Context, args []string, stdout io.Writer) error {
 
 // newServer wires the real handler to the invented stores.
 func newServer(catalog *edge.Catalog, source *source, log *slog.Logger) (*edge.Server, error) {
-	const perStore = 768 // more than any of them takes in the cache
+	const perStore = 768 // bytes; more than any store takes in the cache
 	return edge.New(edge.Config{DetailsBytes: max(64<<20, len(source.data.points)*perStore)},
 		edge.Deps{Catalog: catalog, Feed: source, Writer: source, Details: source, Log: log})
 }
 
-// source stands for the feed, the batcher and the database of a node in which nothing happens.
+// source replaces the feed, the batcher and the database of an idle node.
 type source struct {
 	data    *dataset
 	applied atomic.Pointer[replication.Applied]
-	revs    []atomic.Uint32 // by number of the store: 1 more than its moves
+	revs    []atomic.Uint32 // by store number: its moves plus 1
 }
 
 func newSource(data *dataset) *source {
@@ -133,7 +133,7 @@ func (s *source) touch() {
 	s.applied.Store(&replication.Applied{Token: t, Shows: t, Text: t.String(), At: time.Now()})
 }
 
-// follow keeps the position fresh until ctx ends, as a feed does that finds nothing new.
+// follow keeps the position fresh until ctx ends, like a feed that finds no changes.
 func (s *source) follow(ctx context.Context) error {
 	ticker := time.NewTicker(250 * time.Millisecond)
 	defer ticker.Stop()

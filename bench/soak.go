@@ -19,7 +19,7 @@ import (
 	"github.com/shortline/shortline/internal/planet"
 )
 
-// soakResults is what the nodes of a planet held over time while everything about them changed.
+// soakResults records the resources that a planet's nodes used over time, under constant change.
 type soakResults struct {
 	nodes    []*soakNode
 	lasted   time.Duration
@@ -36,7 +36,7 @@ type soakNode struct {
 
 type soakSample struct {
 	at                 time.Duration
-	live, resident     float64 // bytes: on the heap after a collection, and of the process
+	live, resident     float64 // bytes: the heap after a collection, and the whole process
 	goroutines, opened float64
 }
 
@@ -46,7 +46,7 @@ const (
 	soakImport      = 2000
 )
 
-// measureSoak keeps a planet under load and lets connections, stores and the primary come and go.
+// measureSoak keeps a planet under load while connections and stores come and go and the primary moves.
 func (b *bench) measureSoak(ctx context.Context) error {
 	if err := planet.Available(); err != nil {
 		b.say("soak: skipped: %v", err)
@@ -112,7 +112,7 @@ func (b *bench) soaked(ctx context.Context, p *planet.Planet, s *soakResults) (e
 			}
 		}
 	})
-	// Every third change of the primary is a death.
+	// Every third move of the primary is caused by killing its region.
 	for n := 1; time.Since(began) < b.soakTime; n++ {
 		c, err := t.rest()
 		if err != nil {
@@ -122,7 +122,8 @@ func (b *bench) soaked(ctx context.Context, p *planet.Planet, s *soakResults) (e
 			_, err = t.failOver(c, &failoverSeries{kind: "kill"})
 			count("regions killed", 1)
 		} else {
-			// One that is refused, say because a database took too long to answer, changes nothing: the next turn tries again.
+			// A switchover may be refused, for example because a database was slow. That changes nothing, and the next
+			// turn retries.
 			if _, refused := t.switchOver(c); refused != nil {
 				b.say("soak: no switchover: %v", refused)
 				count("switchovers refused", 1)
@@ -202,7 +203,7 @@ func (b *bench) soakStores(ctx context.Context, t *world, count func(string, int
 	}
 }
 
-// sampleNode collects a node's garbage and asks what is left.
+// sampleNode runs a node's garbage collector and then samples its resource use.
 func sampleNode(ctx context.Context, n *planet.Node, at time.Duration) (s soakSample, err error) {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
@@ -220,12 +221,12 @@ func sampleNode(ctx context.Context, n *planet.Node, at time.Duration) (s soakSa
 	return s, nil
 }
 
-// longest is the series of a node's longest life.
+// longest returns the series of the node's longest-lived process.
 func (n *soakNode) longest() []soakSample {
 	return slices.MaxFunc(n.lives, func(a, b []soakSample) int { return len(a) - len(b) })
 }
 
-// medianOf is the median of what of tells of the samples.
+// medianOf returns the median of one value over the samples.
 func medianOf(samples []soakSample, of func(soakSample) float64) float64 {
 	var all []float64
 	for _, s := range samples {

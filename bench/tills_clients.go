@@ -25,7 +25,7 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// till stands for one till page.
+// till simulates one till page.
 type till struct {
 	store, key string
 	sent, seen atomic.Int64 // the length that it has reported, and the one that came back live

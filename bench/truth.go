@@ -14,17 +14,18 @@ import (
 // truthSize is how many towns there are, how large they are, and how many people ask in each.
 type truthSize struct{ towns, shops, weeks, asked int }
 
-// truthResults are of all towns together.
+// truthResults holds the results of all towns together.
 type truthResults struct {
 	truthSize
 	contenders []contender
 	rules      []rule
-	regrets    [reportings + 1][]regrets // of each rule, among shops that all report alike; last: among all shops
-	byAge      [len(truthAges)][]gaps    // of each contender
+	regrets    [reportings + 1][]regrets // by kind of reporting (last: all shops), then by rule
+	byAge      [len(truthAges)][]gaps    // by age, then by contender
 	byReport   [reportings][]gaps
 }
 
-// contender is an estimator with a name. The last three are none: a node, and who knows the truth about the shops (see belief).
+// contender is a named estimator. The last three contenders have no estimator: one is a node, and two know the truth
+// about the shops (see belief).
 type contender struct {
 	name string
 	estimator
@@ -35,11 +36,12 @@ const (
 	nodeAnswer   = "a node, `sort=wait`"
 	bestPossible = "the best possible"
 	bestPaced    = "… with the paces that nodes are told, and shops that never report last"
-	// ranged is the first contender that tells a range worth the name.
+	// ranged is the first contender that gives a meaningful range.
 	ranged = 2
 )
 
-// contenders are the estimators that are compared in the report. What is to be tried goes to the end of them: habits is insight.Habit.
+// contenders returns the estimators that the report compares. To try a new one, add it at the end. habits wraps
+// insight.Habit.
 func contenders() []contender {
 	return []contender{
 		{"the last report", lastReport{}},
@@ -52,7 +54,7 @@ func (b *bench) measureTruth(ctx context.Context) (err error) {
 	return err
 }
 
-// compareTruth lets towns live and people ask there.
+// compareTruth simulates towns and the people who ask in them.
 func (b *bench) compareTruth(ctx context.Context, size truthSize, all []contender) (*truthResults, error) {
 	res := newTruthResults(size, all)
 	for n := range size.towns {
@@ -86,13 +88,14 @@ func (b *bench) compareTruth(ctx context.Context, size truthSize, all []contende
 	return res, nil
 }
 
-// visit is a choice and when somebody has it.
+// visit is a choice with the time at which somebody faces it.
 type visit struct {
 	at float64
 	*choice
 }
 
-// askAll lets people ask among all shops, and a tenth as many among those that report alike. They and the visits of each shop are in order.
+// askAll draws n people who ask among all shops. For each kind of reporting it draws n/10 more, who ask only among such
+// shops. The askers and each shop's visits are sorted by time.
 func (t *town) askAll(n, contenders int) (askers []asker, visits [][]visit) {
 	r := rand.New(rand.NewPCG(t.seed, forAskers))
 	for among := range reportings {
@@ -111,7 +114,7 @@ func (t *town) askAll(n, contenders int) (askers []asker, visits [][]visit) {
 	return askers, visits
 }
 
-// answer fills in what estimators, and who knows the truth, say of a shop whenever somebody asks.
+// answer fills in, for each visit to a shop, the estimators' estimates and the best possible ones.
 func (t *town) answer(shop int, l *ledger, visits []visit, all []contender) {
 	day := -1
 	for _, v := range visits {
@@ -134,7 +137,8 @@ func (t *town) answer(shop int, l *ledger, visits []visit, all []contender) {
 	l.best(visits, len(all)+1)
 }
 
-// best fills in what can be known of an open shop at best, if it ever reports, and that with the pace that the node knows.
+// best fills in two best possible estimates for an open shop: one with its true pace, and one with the pace that the
+// node knows. It skips shops that never report.
 func (l *ledger) best(visits []visit, at int) {
 	if l.shop.habit == neverAny {
 		return
@@ -156,7 +160,7 @@ func (l *ledger) best(visits []visit, at int) {
 				b.see(people)
 			}
 		}
-		if l.shop.habit == everyEvent { // the line is what was told last; until then nobody came
+		if l.shop.habit == everyEvent { // the last report is exact; before the first, the line is empty
 			b.certain(people)
 		} else {
 			b.forward(v.at)

@@ -2,28 +2,30 @@ package main
 
 import "math"
 
-// belief is the best that can be known of a shop's line from its reports: the exact chances of each length, of a rush and of how busy the day
-// is, for somebody who knows how its reports come about, and the shop's true rates in all hours that it ever reports. Of the others its reports say nothing; they
-// are taken to be as those. No rule can do better with them.
+// belief is the best that can be known about a shop's line from its reports. It holds the exact probabilities of each
+// length, of a rush, and of how busy the day is. It knows how the reports are made, and the shop's true rates in all
+// hours in which the shop ever reports. The reports say nothing about the other hours, so it assumes the mean rate of
+// the reported ones. No rule can do better with the same reports.
 //
-// Between reports the chances move as those of the Markov chain that the shop is (uniformization: of a number of possible events that is
-// Poisson distributed, each may change something or not). A report then rules out what does not go with it.
+// The shop is a Markov chain. Between reports the probabilities evolve by uniformization: the number of possible events
+// is Poisson distributed, and each event may or may not change the state. A report then rules out the states that
+// contradict it.
 type belief struct {
 	shop *townShop
 	at   float64
-	// now[h*room+n] is the chance of n people in the hidden state h, which is a day's level and how many parts are left of a rush. From n = top on
-	// there is nothing in now, nor in next and sum, which are used for a step.
+	// now[h*room+n] is the probability of n people in hidden state h. A hidden state is the day's level and the
+	// remaining phases of a rush. next and sum are scratch space for a step. All three are zero for n >= top.
 	now, next, sum []float64
 	top            int
-	joins          []float64 // as now: people who join, for each who comes on an ordinary day
-	silent         float64   // from when on the shop never reports on this day
-	rate           float64   // at which people come then, as far as anybody can know
+	joins          []float64 // indexed like now: people who join, per arrival on an ordinary day
+	silent         float64   // when the shop stops reporting for the day
+	rate           float64   // the assumed arrival rate after that
 }
 
 const (
 	rushStates   = rushPhases + 1
 	hiddenStates = len(dayLevels) * rushStates
-	// leastChance is what may be left out of a step.
+	// leastChance is the probability that a step may ignore.
 	leastChance = 1e-8
 )
 
@@ -60,7 +62,7 @@ func (b *belief) open(at float64) {
 	}
 }
 
-// forward brings the chances to a time within the same opening.
+// forward advances the probabilities to a time within the same opening.
 func (b *belief) forward(to float64) {
 	for b.at < to {
 		rate, until := b.shop.comers(b.at)
@@ -73,7 +75,7 @@ func (b *belief) forward(to float64) {
 	}
 }
 
-// step moves the chances on by a time in which people come at one rate.
+// step advances the probabilities over an interval with a constant arrival rate.
 func (b *belief) step(rate, seconds float64) {
 	serve := 1 / b.shop.paceS
 	busiest := dayLevels[len(dayLevels)-1].factor * rushFactor
@@ -89,14 +91,14 @@ func (b *belief) step(rate, seconds float64) {
 		left -= weight
 		b.gather(weight)
 		if weight < leastChance/1000 && k > mean {
-			break // what is left is rounding
+			break // the rest is rounding error
 		}
 	}
 	b.now, b.sum = b.sum, b.now
 	b.cut()
 }
 
-// gather adds the chances as they are now to sum.
+// gather adds the current probabilities, weighted, to sum.
 func (b *belief) gather(weight float64) {
 	for lo := 0; lo < len(b.now); lo += b.shop.room {
 		now, sum := b.now[lo:lo+b.top], b.sum[lo:lo+b.top]
@@ -106,7 +108,7 @@ func (b *belief) gather(weight float64) {
 	}
 }
 
-// cut leaves out the longest lines while hardly anything is there.
+// cut drops the longest lines while their probability is negligible.
 func (b *belief) cut() {
 	for rest := 0.0; b.top > 1; b.top-- {
 		for i := b.top - 1; i < len(b.now); i += b.shop.room {
@@ -121,14 +123,14 @@ func (b *belief) cut() {
 	}
 }
 
-// event is one possible event: with the chances of one comer and of one being served.
+// event applies one possible event, given the probabilities of an arrival and of a service.
 func (b *belief) event(come, serve, all float64) {
 	room := b.shop.room
 	b.top = min(b.top+1, room)
 	begins, ends := rushesHour/3600/all, 1/rushPhaseS/all
 	for h := range hiddenStates {
 		lo := h * room
-		// A rush begins with all of its parts and loses one after the other.
+		// A rush begins with all its phases and counts them down.
 		from, into, out := lo+room, ends, ends
 		switch h % rushStates {
 		case 0:
@@ -144,7 +146,7 @@ func (b *belief) event(come, serve, all float64) {
 			next[n] = (1-out-serve)*p + into*before[n] + joined - join
 			joined = join
 		}
-		next[0] += serve * now[0] // nobody is served where nobody waits
+		next[0] += serve * now[0] // nobody is served from an empty line
 		for n, p := range now[1:] {
 			next[n] += serve * p
 		}
@@ -152,7 +154,7 @@ func (b *belief) event(come, serve, all float64) {
 	b.now, b.next = b.next, b.now
 }
 
-// see takes a report of the time to which the chances were brought.
+// see applies a report. The probabilities must have been advanced to its time.
 func (b *belief) see(people int) {
 	total := 0.0
 	for n := range b.top {
@@ -162,7 +164,7 @@ func (b *belief) see(people int) {
 			total += b.now[i]
 		}
 	}
-	if total == 0 { // it was left out as next to impossible
+	if total == 0 { // this length was dropped as nearly impossible
 		b.certain(min(people, b.shop.room-1))
 		return
 	}
@@ -171,7 +173,7 @@ func (b *belief) see(people int) {
 	}
 }
 
-// certain says that the line is so long.
+// certain sets the line to a known length.
 func (b *belief) certain(people int) {
 	clear(b.now)
 	clear(b.next)
@@ -179,7 +181,7 @@ func (b *belief) certain(people int) {
 	b.now[people], b.top = 1, people+1
 }
 
-// lengths are the chances of each length.
+// lengths returns the probability of each length.
 func (b *belief) lengths() []float64 {
 	out := make([]float64, b.shop.room)
 	for h := range hiddenStates {
@@ -190,7 +192,7 @@ func (b *belief) lengths() []float64 {
 	return out
 }
 
-// waitOf is the wait that lengths of these chances mean: the mean, and the 10 % and 90 % quantiles.
+// waitOf turns the probabilities of lengths into a wait: the mean, and the 10 % and 90 % quantiles.
 func waitOf(lengths []float64, paceS float64) estimate {
 	e := estimate{known: true}
 	for n, p := range lengths {
@@ -216,7 +218,8 @@ func waitQuantile(lengths []float64, paceS, share float64) float64 {
 	return high
 }
 
-// waitWithin is the chance that a wait ends within a time: no more people wait than would be served in it, a number that is Poisson distributed.
+// waitWithin returns the probability that a wait ends within a time. It does if no more people wait than can be served
+// in that time. That number is Poisson distributed.
 func waitWithin(lengths []float64, paceS, seconds float64) (p float64) {
 	served := seconds / paceS
 	chance, shorter, rest := math.Exp(-served), 0.0, 1.0

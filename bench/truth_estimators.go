@@ -7,11 +7,11 @@ import (
 	"github.com/shortline/shortline/insight"
 )
 
-// estimator tells what to expect of a shop's wait from what a node has of it.
+// estimator predicts a shop's wait from the data that a node has.
 type estimator interface {
-	// learn is called now and then with the hours before now.
+	// learn is called periodically with the rollups of past hours.
 	learn(shop int, rollups []shortline.Rollup, loc *time.Location, now time.Time)
-	// expect takes the newest report, nil where there is none, and the seconds for one person, 0 where nobody knows them.
+	// expect takes the newest report (nil if there is none) and the seconds per person (0 if unknown).
 	expect(shop int, report *shortline.Queue, serviceS float64, now time.Time) estimate
 }
 
@@ -28,7 +28,7 @@ func (lastReport) expect(_ int, report *shortline.Queue, serviceS float64, _ tim
 	return estimate{mean: float64(mean), high: float64(high), known: true}
 }
 
-// habits expects what insight.Habit does. usualAlone does not look at reports.
+// habits predicts with insight.Habit. With usualAlone it ignores reports.
 type habits struct {
 	usualAlone bool
 	known      map[int]*insight.Habit

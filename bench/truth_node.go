@@ -16,7 +16,7 @@ import (
 	"github.com/shortline/shortline/replication"
 )
 
-// truthNode is a node that knows a town, without a network and a database. Its clock is the town's, and only goes on.
+// truthNode is a node that serves a town, without network or database. It uses the town's clock, which never goes back.
 type truthNode struct {
 	*source
 	town    *town
@@ -25,7 +25,7 @@ type truthNode struct {
 	handler http.Handler
 	now     time.Time
 	news    []shortline.Change // reports that are still to come, in order
-	day     int                // on which it learned what is usual
+	day     int                // the day on which it last learned the usual lines
 }
 
 func newTruthNode(t *town, ledgers []*ledger) (*truthNode, error) {
@@ -55,10 +55,10 @@ func newTruthNode(t *town, ledgers []*ledger) (*truthNode, error) {
 	return n, nil
 }
 
-// place is where something is on the globe that is in a town's plane.
+// place maps a point in a town's plane to the globe.
 func place(x, y float64) geo.Point { return offset(geo.Point{}, y, x) }
 
-// store is what a node knows of a shop. Its tag is how it reports.
+// store returns the shop as a node knows it. Its tag names how it reports.
 func (s *townShop) store() shortline.Store {
 	p := place(s.x, s.y)
 	return shortline.Store{ID: s.id, Name: s.kind.name, Lat: p.Lat, Lng: p.Lng, Timezone: "UTC", Hours: s.text,
@@ -77,7 +77,7 @@ func (n *truthNode) Rows(_ context.Context, ids []shortline.StoreID) (rows []rep
 	return rows, nil
 }
 
-// until brings the node what there is up to a time; once a day that is what is usual.
+// until gives the node all reports up to a time. Once a day it also updates the usual lines.
 func (n *truthNode) until(at float64) {
 	n.now = n.town.time(at)
 	due, _ := slices.BinarySearchFunc(n.news, n.now, func(c shortline.Change, now time.Time) int {
@@ -93,17 +93,16 @@ func (n *truthNode) until(at float64) {
 		for i, s := range n.town.shops {
 			if h, ok := insight.NewHabit(n.ledgers[i].rollups, time.UTC, n.now); ok {
 				notes := &shortline.LineNotes{Usual: h[:], UsualAt: n.now}
-				n.view.Apply(
-					[]shortline.Change{
-						{Kind: shortline.QueueSet, Subject: string(s.id), At: n.now,
-							Queue: new(shortline.Queue), Notes: notes},
-					})
+				n.view.Apply([]shortline.Change{{
+					Kind: shortline.QueueSet, Subject: string(s.id), At: n.now,
+					Queue: new(shortline.Queue), Notes: notes,
+				}})
 			}
 		}
 	}
 }
 
-// answer asks the node for the shortest wait, and fills in what it says of each shop.
+// answer asks the node for the shortest wait, and fills in the node's estimate for each shop.
 func (n *truthNode) answer(a *asker, contender int) error {
 	n.until(a.at)
 	at := place(a.x, a.y)
@@ -116,7 +115,7 @@ func (n *truthNode) answer(a *asker, contender int) error {
 	if err != nil {
 		return fmt.Errorf("ask the node: %w", err)
 	}
-	r.RemoteAddr = "127.0.0.1:1" // whose requests are not counted against a limit
+	r.RemoteAddr = "127.0.0.1:1" // loopback is not rate limited
 	out := &kept{discard: discard{header: http.Header{}}}
 	n.handler.ServeHTTP(out, r)
 	var said struct {
@@ -150,7 +149,7 @@ func (n *truthNode) answer(a *asker, contender int) error {
 	return nil
 }
 
-// kept is a ResponseWriter that keeps all.
+// kept is a ResponseWriter that keeps the whole response.
 type kept struct {
 	discard
 	body bytes.Buffer

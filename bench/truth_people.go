@@ -12,24 +12,24 @@ import (
 // asker is somebody who asks where the line is shortest, and goes there at once.
 type asker struct {
 	at     float64
-	among  reporting // reportings: all shops, else those that report so
+	among  reporting // only shops that report this way; reportings means all shops
 	x, y   float64   // metres
 	radius float64
-	near   []choice // within it, in order of distance
-	sent   int      // to which of these a node sends
+	near   []choice // within the radius, nearest first
+	sent   int      // index in near of the shop that a node recommends
 }
 
 // choice is a shop within an asker's radius.
 type choice struct {
 	shop  int
 	open  bool
-	waitS float64 // what somebody waits who goes there now; in a closed shop until it opens, up to mostClosedS
+	waitS float64 // the true wait now; if closed, the time until it opens, up to mostClosedS
 	ageS  float64 // of the newest report; negative: none
-	paceS float64 // the seconds for one person, as far as a node knows; 0: it does not
+	paceS float64 // seconds per person as a node knows it; 0: unknown
 	told  []estimate
 }
 
-// estimate is what somebody is told of a wait, in seconds.
+// estimate is a predicted wait, in seconds.
 type estimate struct {
 	mean, low, high float64
 	known           bool
@@ -37,16 +37,16 @@ type estimate struct {
 
 const (
 	mostClosedS = 3600.0
-	// meanWaitS is what somebody waits in an open shop on average.
+	// meanWaitS is the mean wait in an open shop.
 	meanWaitS = 250.0
-	// Who asks has so many shops within the radius.
+	// These bound the number of shops within an asker's radius.
 	leastNear, mostNear = 3, 15
 )
 
-// asking is how many people ask in each hour of the day, beside others.
+// asking is the relative number of people who ask in each hour of the day.
 var asking = [24]float64{2, 1, 1, 0.5, 0.5, 1, 3, 6, 8, 8, 9, 10, 12, 11, 8, 8, 9, 12, 12, 10, 8, 6, 4, 3}
 
-// ask draws people of the last week who ask among such shops. Who finds none that is open does not count.
+// ask draws people who ask in the last week, among the given shops. People who find no open shop do not count.
 func (t *town) ask(n int, among reporting, r *rand.Rand) (all []asker) {
 	total := 0.0
 	for _, w := range asking {
@@ -73,7 +73,7 @@ func (t *town) ask(n int, among reporting, r *rand.Rand) (all []asker) {
 	return all
 }
 
-// look finds the nearest shops, and a radius that has so many.
+// look finds the nearest shops and a radius that contains them.
 func (t *town) look(a *asker, most int) {
 	type hit struct {
 		shop     int
@@ -96,7 +96,7 @@ func (t *town) look(a *asker, most int) {
 	}
 }
 
-// truth fills in what a shop is like at a time.
+// truth fills in a shop's true state at a time.
 func (s *townShop) truth(at float64, c *choice) {
 	c.waitS = mostClosedS
 	i := s.at(at)
@@ -112,20 +112,20 @@ func (s *townShop) truth(at float64, c *choice) {
 	_, c.waitS = o.line(at)
 }
 
-// rule is a way to answer: who asks is sent to the shop with the least expected wait, the nearest of these where some are equal.
+// rule is a way to answer. It sends the asker to the shop with the shortest expected wait. The nearest shop wins a tie.
 type rule struct {
 	name     string
-	by       int // which contender, or one of the next
+	by       int // index of a contender, or byDistance or byNode
 	openNow  bool
-	strangeS float64 // the wait that shops count with of which nothing is known
+	strangeS float64 // the wait assumed for shops without an estimate
 }
 
 const (
 	byDistance = -1 - iota
-	byNode     // as a node has them in order
+	byNode     // in the node's order
 )
 
-// send is the shop to which a rule sends somebody.
+// send returns the shop to which the rule sends the asker.
 func (r *rule) send(a *asker) *choice {
 	if r.by == byNode {
 		return &a.near[a.sent]
@@ -148,7 +148,7 @@ func (r *rule) send(a *asker) *choice {
 	return best
 }
 
-// regrets is how a rule fared.
+// regrets is a rule's score.
 type regrets struct {
 	asked, closed int
 	sumS          float64 // how much longer people waited than at the best open shop
@@ -168,10 +168,10 @@ func (r *regrets) add(a *asker, sent *choice) {
 	}
 }
 
-// minutes is the mean.
+// minutes returns the mean regret.
 func (r *regrets) minutes() float64 { return r.sumS / float64(r.asked) / 60 }
 
-// nodePace is the seconds for one person that a shop gives, or else those that its reports tell; 0: nobody knows.
+// nodePace returns the seconds per person that a shop states, or else those learned from its reports. 0 means unknown.
 func nodePace(s *townShop, report *shortline.Queue) float64 {
 	if s.givenS > 0 || report == nil {
 		return s.givenS

@@ -7,17 +7,17 @@ import (
 	"slices"
 )
 
-// truthAges are the rows by the age of the last report: up to so many seconds.
+// truthAges are the table's rows by age of the last report, each with its upper bound in seconds.
 var truthAges = [...]struct {
 	name string
 	most float64
 }{{"0–5 min", 300}, {"5–15 min", 900}, {"15–60 min", 3600}, {"1–3 h", 3 * 3600}, {"3–12 h", 12 * 3600},
 	{"older", math.Inf(1)}}
 
-// gaps are between what people are told of the wait in open shops and what it is.
+// gaps sums the differences between predicted and true waits in open shops.
 type gaps struct {
 	n           int
-	less, more  int // than the range
+	less, more  int // true waits below and above the range
 	sumS, sizeS float64
 }
 
@@ -33,7 +33,7 @@ func (g *gaps) add(e *estimate, waitS float64) {
 	}
 }
 
-// held is how often the range held the wait.
+// held returns the share of true waits that were within the range.
 func (g *gaps) held() float64 { return 1 - float64(g.less+g.more)/float64(g.n) }
 
 func (g *gaps) cells() []string {
@@ -46,8 +46,9 @@ func (g *gaps) cells() []string {
 
 func newTruthResults(size truthSize, all []contender) *truthResults {
 	t := &truthResults{
-		truthSize: size, contenders: append(slices.Clip(all), contender{name: nodeAnswer},
-			contender{name: bestPossible}, contender{name: bestPaced}),
+		truthSize: size,
+		contenders: append(slices.Clip(all),
+			contender{name: nodeAnswer}, contender{name: bestPossible}, contender{name: bestPaced}),
 	}
 	last := math.Inf(1)
 	t.rules = []rule{{"the last report, however old", 0, false, last}, {lastOpen, 0, true, last},
@@ -69,7 +70,7 @@ func newTruthResults(size truthSize, all []contender) *truthResults {
 	return t
 }
 
-// judge holds all answers in a town against the truth.
+// judge compares all answers in a town with the truth.
 func (t *truthResults) judge(askers []asker, shops []*townShop) {
 	for i := range askers {
 		a := &askers[i]
@@ -85,7 +86,7 @@ func (t *truthResults) judge(askers []asker, shops []*townShop) {
 	}
 }
 
-// compare holds what is told of a shop against what is, where all whose ranges are compared tell something.
+// compare compares a shop's estimates with its true wait, if every contender with a range has an estimate.
 func (t *truthResults) compare(c *choice, habit reporting) {
 	if !c.open || c.ageS < 0 || slices.ContainsFunc(c.told[ranged:], func(e estimate) bool { return !e.known }) {
 		return
@@ -100,7 +101,7 @@ func (t *truthResults) compare(c *choice, habit reporting) {
 	}
 }
 
-// minutes is the mean regret by a rule.
+// minutes returns a rule's mean regret.
 func (t *truthResults) minutes(of reporting, name string) float64 {
 	i := slices.IndexFunc(t.rules, func(r rule) bool { return r.name == name })
 	return t.regrets[of][i].minutes()
@@ -115,7 +116,8 @@ func (b *bench) writeTruth(w io.Writer) {
 	p.line("")
 	p.line(`%d towns of %d shops of which every event is simulated (`+"`go run ./bench -parts truth`"+
 		`). After %d weeks %s people ask within a week, each with %d to %d shops
-within the radius, one of them open at least, and go where they are sent. Regret is the minutes that they wait longer than at the best open shop there. Who is
+within the radius, one of them open at least, and go where they are sent. Regret is the minutes that they wait `+
+		`longer than at the best open shop there. Who is
 sent to a closed one waits until it opens, at most %.0f minutes.`,
 		t.towns, t.shops, t.weeks-1, thousands(t.regrets[reportings][0].asked), leastNear, mostNear, mostClosedS/60)
 	p.line("")
@@ -190,7 +192,7 @@ func (t *truthResults) writeAlike(p printer) {
 	p.line("")
 }
 
-// writeGaps holds the ranges that are told beside the best possible ones.
+// writeGaps prints the predicted ranges beside the best possible ones.
 func (t *truthResults) writeGaps(p printer, by string, names []string, all [][]gaps) {
 	last := len(t.contenders) - 1 // with a node's paces
 	head := []string{by, "answers"}

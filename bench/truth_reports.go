@@ -10,7 +10,7 @@ import (
 	"github.com/shortline/shortline/replication"
 )
 
-// reporting is how a shop tells of its line.
+// reporting is how a shop reports its line.
 type reporting int
 
 const (
@@ -20,10 +20,10 @@ const (
 	morningsOnly
 	neverAny
 	wrongByFew
-	reportings // how many there are
+	reportings // the number of kinds
 )
 
-// reportingShares says how many of a hundred shops do so.
+// reportingShares is the percentage of shops with each kind of reporting.
 var reportingShares = [reportings]struct {
 	name  string
 	share int
@@ -38,13 +38,13 @@ var reportingShares = [reportings]struct {
 
 const (
 	reportEveryS = 900.0
-	// Who forgets does so for forgottenS on average, after rememberedS.
+	// A forgetful shop reports for rememberedS and then forgets for forgottenS, on average.
 	forgottenS, rememberedS = 3 * 3600.0, 2 * 3600.0
-	// morningS is how long after opening those report who do so in the morning only.
+	// morningS is how long after opening a mornings-only shop reports.
 	morningS = 3 * 3600.0
 )
 
-// miscounts are the chances, in sixteenths, that somebody counts 3 too few to 3 too many. Nobody counts less than none.
+// miscounts are the probabilities, in sixteenths, of counting errors from -3 to +3. A count is never negative.
 var miscounts = [...]float64{1, 2, 3, 4, 3, 2, 1}
 
 func drawReporting(r *rand.Rand) reporting {
@@ -57,7 +57,7 @@ func drawReporting(r *rand.Rand) reporting {
 	return everyEvent
 }
 
-// miscounted is what is told of a line of n people.
+// miscounted returns the reported length of a line of n people.
 func miscounted(r *rand.Rand, n int) int {
 	u := r.Float64() * 16
 	for i, chance := range miscounts {
@@ -68,13 +68,13 @@ func miscounted(r *rand.Rand, n int) int {
 	return n
 }
 
-// report is what a shop tells at a time.
+// report is a length that a shop reports, with its time.
 type report struct {
 	at     float64
 	people int
 }
 
-// reports are what is told of an opening, in order.
+// reports returns the reports of an opening, in order.
 func (s *townShop) reports(r *rand.Rand, o *opening) (all []report) {
 	switch s.habit {
 	case neverAny:
@@ -121,15 +121,15 @@ func (s *townShop) reports(r *rand.Rand, o *opening) (all []report) {
 	return all
 }
 
-// ledger is what a node has of one store's line: what its reports came to.
+// ledger is the data that a node derives from one store's reports.
 type ledger struct {
 	shop    *townShop
 	rollups []shortline.Rollup
-	queues  []shortline.Queue // of the week in which people ask, and the last before
+	queues  []shortline.Queue // of the week in which people ask, and the last queue before it
 	reports [][]report        // of each opening of that week
 }
 
-// keep takes all that a shop tells as the stores take it: each report in a transaction of its own.
+// keep applies all of a shop's reports as the databases do, each in its own transaction.
 func (t *town) keep(i int) (*ledger, error) {
 	s := t.shops[i]
 	l := &ledger{shop: s, reports: make([][]report, len(s.openings))}
@@ -172,7 +172,7 @@ func (t *town) keep(i int) (*ledger, error) {
 	return l, nil
 }
 
-// report is the newest that a node knows at a time; nil where there is none.
+// report returns the newest report that a node knows at a time, or nil.
 func (l *ledger) report(at time.Time) *shortline.Queue {
 	i, found := slices.BinarySearchFunc(l.queues, at, func(q shortline.Queue, at time.Time) int {
 		return cmp.Compare(q.UpdatedAt.UnixMilli(), at.UnixMilli())
@@ -186,7 +186,7 @@ func (l *ledger) report(at time.Time) *shortline.Queue {
 	return &l.queues[i-1]
 }
 
-// chance is that of such a report where n people stand.
+// chance returns the probability that a line of n is reported with the length people.
 func (h reporting) chance(n, people int) (p float64) {
 	if h != wrongByFew {
 		if n == people {

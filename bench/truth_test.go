@@ -10,8 +10,9 @@ import (
 	"time"
 )
 
-// TestBelief holds what can be known at best against many days of a shop: the mean, and that one wait of ten is below its 10 % quantile
-// and one above its 90 % quantile. Somebody who takes the shop for another one must be found out.
+// TestBelief checks the best possible estimate against many simulated days of a shop. The mean must match. One wait in
+// ten must be below the 10 % quantile, and one above the 90 % quantile. A belief with the wrong model of the shop must
+// fail the check.
 func TestBelief(t *testing.T) {
 	for _, c := range []struct {
 		habit reporting
@@ -36,7 +37,7 @@ func TestBelief(t *testing.T) {
 	}
 }
 
-// believed tells what is wrong with the waits that follow from the reports of a shop if it is taken for another one.
+// believed estimates waits from shop's reports, with taken as the model, and describes what is wrong with them.
 func believed(shop, taken *townShop) string {
 	const days, from, to = 400, 8 * 3600.0, 11 * 3600.0
 	r := rand.New(rand.NewPCG(3, 4))
@@ -60,7 +61,7 @@ func believed(shop, taken *townShop) string {
 		gap := waitOf(lengths, taken.paceS).mean - wait
 		off += gap
 		square += gap * gap
-		rank := lengths[0] * r.Float64() // among waits of nothing, anywhere
+		rank := lengths[0] * r.Float64() // zero waits tie, so rank them at random
 		if wait > 0 {
 			rank = waitWithin(lengths, taken.paceS, wait)
 		}
@@ -81,7 +82,8 @@ func believed(shop, taken *townShop) string {
 	return ""
 }
 
-// TestTruth lets a small town say that a node sends people to better shops than the last report does, and nobody to better ones than the best.
+// TestTruth checks in a small town that a node recommends better shops than the last report does, and that no rule
+// beats the best possible one.
 func TestTruth(t *testing.T) {
 	b := &bench{log: io.Discard, began: time.Now()}
 	res, err := b.compareTruth(context.Background(), truthSize{towns: 1, shops: 100, weeks: 3, asked: 2000},

@@ -10,13 +10,13 @@ import (
 	"github.com/shortline/shortline"
 )
 
-// town is where the truth is known: shops on a plane, each with a single counter and a line of which every event is simulated. Times
-// are seconds since its first Monday, 00:00, on its own clock.
+// town is a simulation, so the true waits are known. Its shops lie on a plane. Each has one counter and one line,
+// simulated event by event. Times are seconds since the first Monday, 00:00, on the town's clock.
 type town struct {
 	seed  uint64
 	began time.Time
 	shops []*townShop
-	weeks int // the last is the one in which people ask
+	weeks int // people ask in the last week
 }
 
 const (
@@ -24,15 +24,15 @@ const (
 	dayS      = 24 * 3600.0
 	weekS     = 7 * dayS
 	townWidth = 6000.0 // metres
-	// rateStepS is how long people come at one rate before the hour's rhythm moves it on.
+	// rateStepS is how long the arrival rate stays constant before it follows the daily rhythm.
 	rateStepS = 300.0
-	// A rush begins rushesHour times an hour and brings rushFactor times the people, in rushPhases exponential parts of rushPhaseS each: 9 to 43
-	// minutes for eight of ten.
+	// A rush begins rushesHour times an hour and brings rushFactor times the people. It has rushPhases exponential
+	// phases of rushPhaseS each, so eight rushes in ten last 9 to 43 minutes.
 	rushesHour, rushFactor = 0.25, 2.3
 	rushPhases, rushPhaseS = 3, 8 * 60.0
 )
 
-// What the dice of a town are for.
+// The purposes of a town's random number generators.
 const (
 	forAskers uint64 = iota << 32
 	forShops
@@ -40,20 +40,20 @@ const (
 	forReports
 )
 
-// dayLevels are how busy a day can be beside others, and how often that is so.
+// dayLevels are the relative levels of traffic that a day can have, with their shares of all days.
 var dayLevels = [...]struct{ factor, share float64 }{{0.65, 0.25}, {1, 0.5}, {1.35, 0.25}}
 
-// shopKind is a rhythm: opening hours, of which each shop has one, and peaks of the day.
+// shopKind is a daily rhythm. It has peaks, and a list of opening hours from which each shop gets one.
 type shopKind struct {
 	name     string
-	share    int // of a hundred shops
+	share    int // percentage of shops
 	hours    []string
 	peaks    []peak
-	saturday float64 // how many come beside a working day
+	saturday float64 // arrivals relative to a working day
 	sunday   float64
 }
 
-// peak is a bell over the hours of a day. Heights add up to the share of the time that the counter is busy.
+// peak is a bell curve over the hours of a day. Heights add up to the share of time that the counter is busy.
 type peak struct{ hour, width, height float64 }
 
 var shopKinds = []shopKind{
@@ -72,30 +72,31 @@ var shopKinds = []shopKind{
 		[]peak{{8, 1.5, 0.4}, {19.5, 1.8, 0.5}, {23.5, 1.5, 0.45}}, 1.3, 0.9},
 }
 
-// townShop is a shop as it is, and what it tells of itself.
+// townShop holds a shop's true state and what it reports about itself.
 type townShop struct {
 	id       shortline.StoreID
 	x, y     float64 // metres
 	kind     *shopKind
 	text     string // opening hours
 	hours    *shortline.Hours
-	paceS    float64 // to serve one person, the mean
-	patience float64 // the wait in seconds at which one of e comers joins the line; the others go on
-	givenS   float64 // what the store gives as that; 0: nothing
-	busy     float64 // beside others of its kind
+	paceS    float64 // mean time to serve one person
+	patience float64 // the wait in seconds at which only 1/e of arrivals join the line
+	givenS   float64 // the pace that the store states; 0: none
+	busy     float64 // relative to other shops of its kind
 	habit    reporting
-	room     int // nobody joins a line of so many less one
+	room     int // nobody joins a line of room-1 people
 	openings []opening
 }
 
-// opening is a time from when a shop opens until it closes. Lines begin empty, and who stands there at the end is served, but nobody joins.
+// opening is the time from when a shop opens until it closes. The line begins empty. After closing nobody joins, but
+// the people in line are still served.
 type opening struct {
 	from, to     float64
-	comes, goes  []float64 // when somebody joined, and when somebody was served, in order
-	rushes, busy int       // how many there were, and the day's level
+	comes, goes  []float64 // the times at which people joined and were served, in order
+	rushes, busy int       // the number of rushes, and the day's level
 }
 
-// newTown builds a town and lives through its weeks.
+// newTown builds a town and simulates its weeks.
 func newTown(shops, weeks int, seed uint64) (*town, error) {
 	t := &town{seed: seed, began: time.Date(2026, 1, 5, 0, 0, 0, 0, time.UTC), weeks: weeks}
 	for i := range shops {
@@ -120,14 +121,14 @@ func newTownShop(i int, r *rand.Rand) (*townShop, error) {
 		n -= shopKinds[k].share
 		s.kind = &shopKinds[k+1]
 	}
-	// A third of the shops stand in the centre, the others anywhere.
+	// A third of the shops are in the centre, and the others anywhere.
 	s.x, s.y = townWidth*r.Float64(), townWidth*r.Float64()
 	if r.IntN(3) == 0 {
 		s.x, s.y = townWidth/2+400*r.NormFloat64(), townWidth/2+400*r.NormFloat64()
 	}
 	s.paceS, s.patience = 20*math.Pow(15, r.Float64()), 900*math.Pow(4, r.Float64())
 	if r.IntN(2) == 0 {
-		s.givenS = max(10, 10*math.Round(s.paceS*(0.85+0.3*r.Float64())/10)) // as people estimate
+		s.givenS = max(10, 10*math.Round(s.paceS*(0.85+0.3*r.Float64())/10)) // a rough human estimate
 	}
 	s.habit = drawReporting(r)
 	s.room = s.places()
@@ -139,7 +140,8 @@ func newTownShop(i int, r *rand.Rand) (*townShop, error) {
 	return s, nil
 }
 
-// places is how long a line of the shop can become, and one: where people still join though more come than are served, and some more.
+// places returns the shop's longest possible line plus one. That is the length up to which more people can join than
+// are served, with a margin.
 func (s *townShop) places() int {
 	people := s.patience / s.paceS
 	return int(people*math.Log(2*rushFactor) + 6*math.Sqrt(people) + 6)
@@ -149,7 +151,7 @@ func (t *town) time(at float64) time.Time {
 	return t.began.Add(time.Duration(at * float64(time.Second))).Truncate(time.Millisecond)
 }
 
-// spans are the times between opening and closing that begin within so many seconds.
+// spans returns the openings that begin within the given number of seconds.
 func (s *townShop) spans(began time.Time, within float64) (all [][2]float64) {
 	state := s.hours.StateAt(began, nil)
 	for at := began; at.Sub(began).Seconds() < within; {
@@ -165,7 +167,7 @@ func (s *townShop) spans(began time.Time, within float64) (all [][2]float64) {
 	return all
 }
 
-// comers is how many people come a second on an ordinary day, within the step of the rhythm that at is in, and when that is over.
+// comers returns the arrivals per second at a time on an ordinary day, and the time at which that rate ends.
 func (s *townShop) comers(at float64) (rate, until float64) {
 	step := math.Floor(at/rateStepS) * rateStepS
 	middle := step + rateStepS/2
@@ -184,7 +186,7 @@ func (s *townShop) comers(at float64) (rate, until float64) {
 	return s.busy * share / s.paceS, step + rateStepS
 }
 
-// joins is the share of comers who join a line of n people.
+// joins returns the share of arrivals who join a line of n people.
 func (s *townShop) joins(n int) float64 {
 	if n >= s.room-1 {
 		return 0
@@ -198,7 +200,7 @@ func (s *townShop) live(r *rand.Rand, from, to float64) opening {
 	for u := r.Float64(); u > dayLevels[o.busy].share && o.busy < len(dayLevels)-1; o.busy++ {
 		u -= dayLevels[o.busy].share
 	}
-	line, rush, at := 0, 0, from // rush counts the parts that are left of one
+	line, rush, at := 0, 0, from // rush counts the remaining phases of a rush
 	for at < to {
 		rate, until := s.comers(at)
 		until = min(until, to)
@@ -213,7 +215,7 @@ func (s *townShop) live(r *rand.Rand, from, to float64) opening {
 			serve = 1 / s.paceS
 		}
 		at += r.ExpFloat64() / (join + serve + change)
-		if at >= until { // nothing happened until then, and what happens from then on does not depend on it
+		if at >= until { // no event in this step; the process is memoryless, so draw again
 			at = until
 			continue
 		}
@@ -238,7 +240,7 @@ func (s *townShop) live(r *rand.Rand, from, to float64) opening {
 	return o
 }
 
-// at is the number of the opening that a time is in, or else of the next one.
+// at returns the index of the opening that contains a time, or else of the next opening.
 func (s *townShop) at(at float64) int {
 	i, _ := slices.BinarySearchFunc(s.openings, at, func(o opening, at float64) int {
 		if o.to <= at {
@@ -249,7 +251,7 @@ func (s *townShop) at(at float64) int {
 	return i
 }
 
-// line is how many people stand there at a time within the opening, and how long it takes until the last of them is served.
+// line returns the number of people in line at a time within the opening, and the time until the last is served.
 func (o *opening) line(at float64) (people int, waitS float64) {
 	come, _ := slices.BinarySearch(o.comes, at)
 	gone, _ := slices.BinarySearch(o.goes, at)

@@ -18,17 +18,17 @@ import (
 	"github.com/shortline/shortline/replication"
 )
 
-// updateResults are of readers of the whole catalog through its handler, without a network, while a writer applies
-// changes.
+// updateResults measures readers of the whole catalog while a writer applies changes. The readers call the handler
+// directly, without a network.
 type updateResults struct{ rows []updateResult }
 
 type updateResult struct {
 	name     string
-	alone    float64 // queries a second and core
+	alone    float64 // queries per second per core
 	updated  float64
 	kept     float64 // median of the pairs
 	least    float64 // of the pairs
-	written  float64 // moves a second that were applied, and as many queues
+	written  float64 // moves applied per second, with as many queue updates
 	perWrite time.Duration
 }
 
@@ -70,7 +70,7 @@ func (b *bench) requests(extra string) ([]*http.Request, error) {
 		if err != nil {
 			return nil, fmt.Errorf("make a request: %w", err)
 		}
-		r.RemoteAddr = "127.0.0.1:1" // whose requests are not counted against a limit
+		r.RemoteAddr = "127.0.0.1:1" // loopback is not rate limited
 		out[i] = r
 	}
 	return out, nil
@@ -84,7 +84,7 @@ func (b *bench) readWhileUpdating(
 	ctx context.Context, h http.Handler, requests []*http.Request, w *writer,
 ) (updateResult, error) {
 	var r updateResult
-	readFor(h, requests, b.updateTurn, nil) // warm
+	readFor(h, requests, b.updateTurn, nil) // warm up
 	var ratios, alone, updated []float64
 	writes, spent, while := w.moves, w.spent, time.Duration(0)
 	for range b.turns {
@@ -107,13 +107,13 @@ func (b *bench) readWhileUpdating(
 	return r, nil
 }
 
-// writer applies changes as a feed does: whatever is due, every five milliseconds, in one call.
+// writer applies changes as a feed does. Every five milliseconds it applies all that are due, in one call.
 type writer struct {
 	data   *dataset
 	view   replication.View
 	source *source
 
-	moves    int           // in all
+	moves    int           // total
 	turn     int           // in this turn
 	elapsed  time.Duration // of this turn, at the last call
 	queueRev uint64
@@ -149,8 +149,8 @@ func (w *writer) upTo(elapsed time.Duration, perSecond int) {
 	}
 }
 
-// readFor asks with as many goroutines as there are processors, each as fast as it can, and returns the queries a second
-// and processor; 0 if one was not answered with 200. write, if set, is called every five milliseconds.
+// readFor sends queries as fast as it can, from one goroutine per processor. It returns the queries per second per
+// processor, or 0 if any status was not 200. It calls write, if set, every five milliseconds.
 func readFor(h http.Handler, requests []*http.Request, d time.Duration, write func(time.Duration)) float64 {
 	runtime.GC()
 	var total atomic.Int64

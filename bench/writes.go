@@ -20,51 +20,56 @@ import (
 	"github.com/shortline/shortline/internal/planet"
 )
 
-// writeStores is how many stores the writes go to: day one's.
+// writeStores is the number of stores that are written, as many as the service has at launch.
 const writeStores = 10_000
 
-// writeResults are rates of queue updates a second.
+// writeResults holds rates of queue updates per second.
 type writeResults struct {
-	skipped string // why there are none
+	skipped string // why nothing was measured
 	rounds  []writeRound
-	flush   time.Duration // what the disk needs for one
+	flush   time.Duration // the disk's time for one flush
 	flushes []flushRound  // one for each of flushDelays
 }
 
-// writeRound has the figures of seconds of one another.
+// writeRound holds figures that were measured within seconds of each other.
 type writeRound struct {
 	rivals [len(writeRivals)]float64
 	nodes  [len(writeLoads)]load
 	cpu    [len(writeLoads)]time.Duration // of the node, for one update
-	canned [len(writeLoads)]float64       // answers a second where nothing is done; 0: not measured
+	canned [len(writeLoads)]float64       // responses per second of the canned server; 0: not measured
 }
 
-// writeRivals are pgbench with one statement a transaction, prepared: an upsert of a queue's row and the insert of a change.
+// writeRivals are runs of pgbench with one prepared statement per transaction. The statement upserts a queue's row and
+// inserts a change.
 var writeRivals = [...]struct{ clients int }{{1}, {8}, {64}}
 
-// writeLoads go through the HTTP API of one node. Each waits for an answer before it sends the next request.
+// writeLoads go through the HTTP API of one node. Each client waits for a response before its next request.
 var writeLoads = [...]struct {
 	name             string
 	clients, updates int
 }{{"64 clients, one update a request", 64, 1}, {"1,000 clients, one update a request", 1000, 1},
 	{"16 clients, 500 updates a request", 16, 500}}
 
-// rivalSchema and rivalScript are what pgbench works on: copies of the rows that a report writes, with their hour of the week. It looks up no
-// epoch, keeps no idempotency and knows no tombstones.
+// rivalSchema and rivalScript are for pgbench. It writes copies of the rows that a report writes, with their hourly
+// rollup. It does not look up the epoch, store idempotency keys or check tombstones.
 const (
 	rivalSchema = `CREATE TABLE rival_queues (LIKE shortline.queues INCLUDING ALL) WITH (fillfactor = 70);
 		CREATE TABLE rival_changes (LIKE shortline.changes INCLUDING ALL);
 		INSERT INTO rival_queues SELECT * FROM shortline.queues`
 	rivalScript = `\set store random(0, %d)
 \set length random(0, 40)
-WITH q AS (INSERT INTO rival_queues AS q (store, live, service_s, rev, length, observed_at, hour, samples, sum, sumsq, min, max)
-	VALUES ('w' || :store, true, 0, 1, :length, now(), date_trunc('hour', now()), 1, :length, :length::int * :length::int, :length, :length)
-	ON CONFLICT (store) DO UPDATE SET rev = q.rev + 1, length = excluded.length, observed_at = excluded.observed_at, hour = excluded.hour,
-		samples = q.samples + 1, sum = q.sum + excluded.sum, sumsq = q.sumsq + excluded.sumsq, min = least(q.min, excluded.min), max = greatest(q.max, excluded.max)
+WITH q AS (INSERT INTO rival_queues AS q
+		(store, live, service_s, rev, length, observed_at, hour, samples, sum, sumsq, min, max)
+	VALUES ('w' || :store, true, 0, 1, :length, now(), date_trunc('hour', now()),
+		1, :length, :length::int * :length::int, :length, :length)
+	ON CONFLICT (store) DO UPDATE SET rev = q.rev + 1, length = excluded.length, observed_at = excluded.observed_at,
+		hour = excluded.hour, samples = q.samples + 1, sum = q.sum + excluded.sum, sumsq = q.sumsq + excluded.sumsq,
+		min = least(q.min, excluded.min), max = greatest(q.max, excluded.max)
 	RETURNING store, rev, length, observed_at)
-INSERT INTO rival_changes (id, epoch, committed_at, kind, rev, subject, length, observed_at) SELECT 1, 1, now(), 3, rev, store, length, observed_at FROM q;
+INSERT INTO rival_changes (id, epoch, committed_at, kind, rev, subject, length, observed_at)
+	SELECT 1, 1, now(), 3, rev, store, length, observed_at FROM q;
 `
-	// writeScript is wrk's. Its arguments: the key, updates a request, stores, a seed, and the mean pause in ms.
+	// writeScript is for wrk. Its arguments are the key, updates per request, stores, a seed, and the mean pause in ms.
 	writeScript = `
 local key, updates, stores
 function init(args)
@@ -77,16 +82,19 @@ function init(args)
 end
 function request()
   if updates == 1 then
-    return wrk.format("POST", "/v1/stores/w" .. math.random(0, stores - 1) .. "/queue", nil, '{"length":' .. math.random(0, 40) .. '}')
+    return wrk.format("POST", "/v1/stores/w" .. math.random(0, stores - 1) .. "/queue", nil,
+      '{"length":' .. math.random(0, 40) .. '}')
   end
   local all = {}
-  for i = 1, updates do all[i] = '{"id":"w' .. math.random(0, stores - 1) .. '","length":' .. math.random(0, 40) .. '}' end
+  for i = 1, updates do
+    all[i] = '{"id":"w' .. math.random(0, stores - 1) .. '","length":' .. math.random(0, 40) .. '}'
+  end
   return wrk.format("POST", "/v1/queues", nil, '{"updates":[' .. table.concat(all, ",") .. ']}')
 end
 ` + doneScript
 )
 
-// writesRig is a PostgreSQL with fsync on, the rival's tables in it, and a node of ours on it.
+// writesRig is a PostgreSQL with fsync on. It holds the rival's tables and serves one Shortline node.
 type writesRig struct {
 	dir      string
 	pgbench  string
@@ -118,7 +126,7 @@ func (b *bench) measureWrites(ctx context.Context) (err error) {
 			}
 		}
 		for i, l := range writeLoads {
-			before, _ := cpuOf(rig.node.PID) // 0 where the system does not tell
+			before, _ := cpuOf(rig.node.PID) // 0 if the system does not report it
 			if r.nodes[i], err = writeLoad(ctx, rig.api, rig.key, l.clients, l.updates, 0, b.turn, round); err != nil {
 				return err
 			}
@@ -141,14 +149,14 @@ func (b *bench) measureWrites(ctx context.Context) (err error) {
 	if err := rig.slowFlushes(ctx, b); err != nil {
 		return err
 	}
-	for end := time.Now().Add(10 * time.Second); ; { // what the generator did not wait for may be under way
+	for end := time.Now().Add(10 * time.Second); ; { // the generator's last requests may still be in flight
 		if err = rig.verify(ctx); err == nil || time.Now().After(end) || ctx.Err() != nil {
 			return err
 		}
 	}
 }
 
-// rate is requests answered a second.
+// rate returns the responses per second.
 func (l *load) rate() float64 { return float64(l.requests) / l.took.Seconds() }
 
 func (r *writesRig) start(ctx context.Context, b *bench) (err error) {
@@ -203,17 +211,17 @@ func (r *writesRig) start(ctx context.Context, b *bench) (err error) {
 	return errors.Join(err, conn.Close(ctx))
 }
 
-// cannedReport is as long as the answer to a report of a queue.
+// cannedReport has the length of a real response to a queue report.
 const cannedReport = `{"id":"w1234","length":12,"wait_s":540,"wait_high_s":900,` +
 	`"updated_at":"2026-12-21T12:00:00.123Z","age_s":0,"applied":true,"clamped":false}`
 
-// writeStore is one of those that are written.
+// writeStore returns one of the stores that are written.
 func writeStore(i int) shortline.Store {
 	return shortline.Store{ID: shortline.StoreID(fmt.Sprint("w", i)), Name: fmt.Sprint("Store ", i),
 		Lat: float64(i%120) - 60, Lng: float64(i%360) - 180}
 }
 
-// rival runs pgbench and returns transactions a second. The node stands still meanwhile: it would read what is written.
+// rival runs pgbench and returns transactions per second. The node is paused meanwhile, or it would read the writes.
 func (r *writesRig) rival(ctx context.Context, clients int, d time.Duration) (float64, error) {
 	if err := syscall.Kill(r.node.PID, syscall.SIGSTOP); err != nil {
 		return 0, err
@@ -222,8 +230,7 @@ func (r *writesRig) rival(ctx context.Context, clients int, d time.Duration) (fl
 	conn := strings.Replace(r.database.DSN("shortline", "shortline"), "postgres://", "postgresql://", 1)
 	seconds := int((d + time.Second - 1) / time.Second)
 	cmd := exec.CommandContext(ctx, r.pgbench, "-n", "-M", "prepared", "-c", fmt.Sprint(clients),
-		"-j", fmt.Sprint(min(clients, 2)),
-		"-T", fmt.Sprint(seconds), "-f", filepath.Join(r.dir, "rival.sql"), conn)
+		"-j", fmt.Sprint(min(clients, 2)), "-T", fmt.Sprint(seconds), "-f", filepath.Join(r.dir, "rival.sql"), conn)
 	out, err := cmd.CombinedOutput()
 	if err != nil {
 		return 0, fmt.Errorf("pgbench: %w\n%s", err, out)
@@ -236,7 +243,8 @@ func (r *writesRig) rival(ctx context.Context, clients int, d time.Duration) (fl
 	return tps, nil
 }
 
-// writeLoad writes through the API for a while. Between an answer and the client's next request there is a pause of that length in the mean.
+// writeLoad writes through the API for the duration d. pause is the mean time between a response and the client's next
+// request.
 func writeLoad(
 	ctx context.Context, api, key string, clients, updates int, pause, d time.Duration, seed int,
 ) (load, error) {
@@ -326,10 +334,10 @@ func (b *bench) writeWrites(w io.Writer) {
 	b.writeFlushes(p)
 }
 
-// writeAims are updates a second: what is aimed at for each of writeLoads.
+// writeAims are the targets for each of writeLoads, in updates per second.
 var writeAims = [len(writeLoads)]float64{15_000, 15_000, 50_000}
 
-// writeWriteTargets sets the rates of each round against pgbench's in the same round.
+// writeWriteTargets compares the rates of each round with pgbench's in the same round.
 func (b *bench) writeWriteTargets(p printer) {
 	head := []string{"times pgbench's rate, median of the rounds"}
 	for _, rival := range writeRivals {

@@ -9,20 +9,20 @@ import (
 	"time"
 )
 
-// flushDelays are how much longer than the disk needs a flush of PostgreSQL's log takes in further rounds. What waits for each flush depends on that
-// more than on anything else, and disks differ by a factor of a hundred.
+// flushDelays are added to each flush of PostgreSQL's WAL in extra rounds. A writer that waits for each flush depends
+// mostly on the flush time, and disks differ by a factor of a hundred.
 var flushDelays = [...]time.Duration{0, 100 * time.Microsecond, 300 * time.Microsecond, time.Millisecond}
 
-// flushRound has updates a second with one of flushDelays.
+// flushRound holds the updates per second with one of flushDelays.
 type flushRound struct {
 	rival float64              // pgbench with one connection
-	nodes [singleLoads]float64 // the first of writeLoads
+	nodes [singleLoads]float64 // the first entries of writeLoads
 }
 
-// singleLoads is how many of writeLoads send one update a request; they come first.
+// singleLoads is how many of writeLoads send one update per request. They come first.
 const singleLoads = 2
 
-// flushTime is the median time that a write of a page and its flush take in the folder.
+// flushTime returns the median time to write and flush one page in the folder.
 func flushTime(dir string) (_ time.Duration, err error) {
 	f, err := os.Create(filepath.Join(dir, "flush"))
 	if err != nil {
@@ -44,7 +44,8 @@ func flushTime(dir string) (_ time.Duration, err error) {
 	return time.Duration(median(took) * float64(time.Second)), nil
 }
 
-// slowFlushes measures a round for each of flushDelays, with commit_delay: PostgreSQL then waits for so long before each flush.
+// slowFlushes measures a round for each of flushDelays. It sets commit_delay, so PostgreSQL waits that long before each
+// flush.
 func (r *writesRig) slowFlushes(ctx context.Context, b *bench) (err error) {
 	if b.writes.flush, err = flushTime(r.dir); err != nil {
 		return err

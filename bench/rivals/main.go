@@ -1,6 +1,6 @@
-// Command rivals serves the live updates of the bench with other libraries, for comparison: a hub as the examples of
-// gorilla/websocket have it, and the centrifuge library as it comes. It is a module of its own, so that Shortline does not
-// depend on them. It says "ready ADDRESS", and takes its rates at /control as the bench's own server does.
+// Command rivals serves the bench's live updates with other libraries, for comparison. It has a hub modelled on the
+// examples of gorilla/websocket, and the unmodified centrifuge library. It is a separate module, so that Shortline does
+// not depend on them. Like the bench's own server, it prints "ready ADDRESS" and takes its rates at /control.
 package main
 
 import (
@@ -34,7 +34,7 @@ func main() {
 	}
 }
 
-// publisher sends a message to all who follow a store.
+// publisher sends a message to all clients that follow a store.
 type publisher interface {
 	publish(store int, text []byte)
 }
@@ -102,7 +102,7 @@ func run(ctx context.Context, args []string) error {
 	return err
 }
 
-// update publishes as often as it was asked to. The length of a queue is the time, in microseconds within the second.
+// update publishes at the requested rates. A queue's length is the current microsecond within the second.
 func update(ctx context.Context, p publisher, stores int, rate, hot *atomic.Int64) {
 	const tick = 5 * time.Millisecond
 	ticker := time.NewTicker(tick)
@@ -132,15 +132,15 @@ func publish(p publisher, store int) {
 			store, now.UnixMicro()%1_000_000, now.UTC().Format("2006-01-02T15:04:05.000Z")))
 }
 
-// channels publishes to centrifuge's channels, one a store.
+// channels publishes to centrifuge, with one channel per store.
 type channels struct{ node *centrifuge.Node }
 
 func (c channels) publish(store int, text []byte) {
 	_, _ = c.node.Publish(strconv.Itoa(store), text)
 }
 
-// hub is what the chat example of gorilla/websocket is, with topics: a goroutine that reads, one that writes, and a channel
-// of messages for each client. Who does not keep up is cut off.
+// hub is the chat example of gorilla/websocket, with topics. Each client has a reading goroutine, a writing goroutine
+// and a channel of messages. Slow clients are disconnected.
 type hub struct {
 	upgrader websocket.Upgrader
 	topics   []topic
