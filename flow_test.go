@@ -14,15 +14,15 @@ type report struct {
 	length int
 }
 
-// lineOf plays a line day by day, twelve hours each: who comes waits for one of the counters, which need work() × pace × counters
-// seconds for a person. load is how many come for each that could be served, by the hour of the day. It returns every event.
+// lineOf simulates a line for twelve hours a day and returns every event. Each person waits for a counter, which takes
+// work() × pace × counters seconds. load is the ratio of arrivals to capacity, by hour of the day.
 func lineOf(
 	r *rand.Rand, days int, pace float64, counters int, work func() float64, load func(hour float64) float64,
 ) (events []report) {
-	const most = 2.0 // of load
+	const most = 2.0 // upper bound of load
 	for day := range days {
 		start := float64(day) * 86400
-		at, length, ends := start, 0, []float64(nil) // ends: when each busy counter has done
+		at, length, ends := start, 0, []float64(nil) // ends: when each busy counter finishes
 		comes := at + r.ExpFloat64()*pace/most
 		for at < start+12*3600 || length > 0 {
 			next, counter := comes, -1
@@ -36,7 +36,7 @@ func lineOf(
 			case counter >= 0:
 				ends = slices.Delete(ends, counter, counter+1)
 				length--
-			case at > start+12*3600: // closed to those who come
+			case at > start+12*3600: // closed to new arrivals
 				comes = math.Inf(1)
 				continue
 			default:
@@ -55,7 +55,7 @@ func lineOf(
 	return events
 }
 
-// everySoOften looks at a line from time to time.
+// everySoOften samples a line at a fixed interval.
 func everySoOften(events []report, seconds float64, onlyChanges bool) (seen []report) {
 	i := 0
 	for at := events[0].at; i < len(events)-1; at += seconds {
@@ -86,7 +86,7 @@ func learn(reports []report, deltas bool) Flow {
 	return f
 }
 
-// The error of what is learned, by how a line is and how it is reported. -v prints the table.
+// TestFlow bounds the error of the learned pace for each kind of line and of reporting. -v prints the table.
 func TestFlow(t *testing.T) {
 	r := rand.New(rand.NewPCG(11, 12))
 	regular := func() float64 { // Erlang, coefficient of variation 0.5
@@ -100,7 +100,7 @@ func TestFlow(t *testing.T) {
 	reports := []struct {
 		name                  string
 		of                    func([]report) Flow
-		least, rushed, calmed float64 // of what was learned over what is; the most in a shop with rushes, and in a quiet one
+		least, rushed, calmed float64 // bounds of learned/true pace: lower, upper with rushes, upper if quiet
 	}{
 		{"each event as a delta", func(e []report) Flow { return learn(e, true) }, 0.7, 1.15, 1.45},
 		{"each event as a length", func(e []report) Flow { return learn(e, false) }, 0.65, 1.15, 1.45},
@@ -149,7 +149,7 @@ func TestFlow(t *testing.T) {
 	}
 }
 
-// Two hundred people are enough for a pace within a quarter, nine times of ten.
+// Two hundred people are enough to learn the pace within 25 %, nine times out of ten.
 func TestFlowLearnsInADay(t *testing.T) {
 	r := rand.New(rand.NewPCG(13, 14))
 	for _, every := range []float64{0, 30} {
@@ -170,7 +170,7 @@ func TestFlowLearnsInADay(t *testing.T) {
 	}
 }
 
-// The pace follows when it changes.
+// The estimate follows a change of pace.
 func TestFlowForgets(t *testing.T) {
 	r := rand.New(rand.NewPCG(15, 16))
 	busy := func(float64) float64 { return 0.9 }

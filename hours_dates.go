@@ -2,15 +2,16 @@ package shortline
 
 import "time"
 
-// This file knows the calendar.
+// This file holds the calendar arithmetic.
 
-// hoursDay is what rules ask of a day.
+// hoursDay holds the properties of a day that rules match on.
 type hoursDay struct {
 	number           int // days since 1970-01-01
 	year, month, day int
-	week             int   // ISO 8601; 0 if nobody asks
+	week             int   // ISO 8601; 0 if no rule needs it
 	weekday          uint8 // Monday is 0
-	// numbers of the weekday in the month: bits 0 to 4 mean the first to the fifth, 5 to 9 the last to the fifth last.
+	// numbers says which occurrence of its weekday in the month this day is. Bits 0 to 4 mean the first to the fifth,
+	// and bits 5 to 9 the last to the fifth last.
 	numbers uint16
 }
 
@@ -32,13 +33,13 @@ type hoursDate struct {
 	easter           bool  // month and day are not set
 	weekday          uint8 // if nth is not 0
 	nth              int   // the number of the weekday in the month, as in Su[-1]; 0 for none
-	offset           int   // days after all this
+	offset           int   // days to add to the result
 }
 
 // moves tells whether the date differs from year to year.
 func (d *hoursDate) moves() bool { return d.easter || d.nth != 0 || d.offset != 0 }
 
-// in returns the date in a year, in days since 1970-01-01. last asks for the end of a month as a whole.
+// in returns the date in a year, in days since 1970-01-01. If d is a whole month, last selects its last day.
 func (d *hoursDate) in(year int, last bool) int {
 	switch {
 	case d.easter:

@@ -7,7 +7,8 @@ import (
 
 // This file reads the selectors of days: years, dates, weeks and weekdays.
 
-// atDates tells whether a year, date or week is next. Four digits are a year from 1900 on, but not after days or times.
+// atDates reports whether a year, date or week is next. A four-digit number of at least 1900 is a year, unless it
+// follows days or times.
 func (p *hoursParser) atDates(has hoursParts) bool {
 	switch t := p.tok(); t.kind {
 	case tokenMonth, tokenEaster, tokenWeek:
@@ -99,7 +100,7 @@ func (p *hoursParser) number(what string, least, most int) (int, error) {
 	return t.n, nil
 }
 
-// dates reads months, dates and ranges of them; one without a year takes that of the one before it.
+// dates reads months, dates and ranges of them. A date without a year takes the year of the previous one.
 func (p *hoursParser) dates(r *hoursRule) error {
 	year := 0
 	for {
@@ -129,7 +130,8 @@ func (p *hoursParser) dates(r *hoursRule) error {
 	}
 }
 
-// date reads a date or a month. numbered says that a weekday in brackets belongs to the month before it in any case.
+// date reads a date or a month. If numbered is set, a numbered weekday such as Su[1] always belongs to the month before
+// it.
 func (p *hoursParser) date(year int, numbered bool) (d hoursDate, err error) {
 	if d.year = year; p.atYear() {
 		d.year = p.tok().n
@@ -167,8 +169,8 @@ func (p *hoursParser) date(year int, numbered bool) (d hoursDate, err error) {
 	return d, err
 }
 
-// numberedBegins tells whether the weekday in brackets that comes next is the begin of a range of dates, or a date
-// with a distance, and not just a weekday.
+// numberedBegins reports whether the numbered weekday that comes next is part of a date. It is if it begins a date
+// range or has an offset in days.
 func (p *hoursParser) numberedBegins() bool {
 	n := 3
 	if p.peek(2).kind == '-' {
@@ -278,10 +280,10 @@ func (p *hoursParser) lastDate(from hoursDate) (to hoursDate, err error) {
 	return to, nil
 }
 
-// days reads weekdays and holidays. Weekdays after a holiday and a blank or colon are those that are such a holiday.
+// days reads weekdays and holidays. Weekdays that follow a holiday after a blank or colon match only on such a holiday.
 func (p *hoursParser) days(r *hoursRule, has hoursParts) error {
 	all := hoursDays{weekdays: everyDay}
-	holiday, only := all, all // what was read and not yet added, and what the weekdays have to be
+	holiday, only := all, all // holiday is read but not yet added; only restricts the weekdays
 	add := func() {
 		if holiday.holidays != 0 {
 			r.days = append(r.days, holiday)
@@ -331,7 +333,7 @@ func (p *hoursParser) days(r *hoursRule, has hoursParts) error {
 
 const everyDay = 1<<7 - 1
 
-// weekdays reads a weekday or a range of them, which may have to be holidays.
+// weekdays reads a weekday or a range of weekdays. The argument only may restrict them to holidays.
 func (p *hoursParser) weekdays(r *hoursRule, only hoursDays) error {
 	from := p.tok().n
 	p.skip(1)
@@ -371,7 +373,7 @@ func (p *hoursParser) weekdays(r *hoursRule, only hoursDays) error {
 	return nil
 }
 
-// numbers reads what stands between [ and ] after a weekday.
+// numbers reads the part between [ and ] after a weekday.
 func (p *hoursParser) numbers() (in uint16, err error) {
 	const what = "a number from 1 to 5 or from -5 to -1, as in Mo[1] and Fr[-1]"
 	for {

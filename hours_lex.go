@@ -6,12 +6,12 @@ import (
 	"unicode/utf8"
 )
 
-// hoursToken is a word, number or sign of an opening_hours value. Signs are their own kind.
+// hoursToken is a word, number or sign of an opening_hours value. The kind of a sign is the sign itself.
 type hoursToken struct {
 	kind     byte
 	n        int // weekday (Monday is 0), month, number, minute of the day, hoursState, sunEvent or kind of holiday
 	pos, end int
-	detail   string // of tokenBad
+	detail   string // set for tokenBad
 }
 
 const (
@@ -22,7 +22,7 @@ const (
 	tokenHoliday = 'H'
 	tokenEaster  = 'A'
 	tokenWeek    = 'W'
-	tokenDays    = 'Y' // the word "day" after a distance
+	tokenDays    = 'Y' // the word "day" in an offset
 	tokenState   = 'S'
 	tokenNumber  = 'N'
 	tokenTime    = 'T'
@@ -49,7 +49,7 @@ var (
 	}
 )
 
-// hoursSign returns the sign that a character stands for: itself, or what keyboards and word processors make of it.
+// hoursSign returns the sign that a character stands for. It accepts lookalikes from keyboards and word processors.
 func hoursSign(r rune) byte {
 	switch r {
 	case '-', '\u2010', '\u2011', '\u2012', '\u2013', '\u2014', '\u2212', '~', '\uff5e', '\u301c', '\uff0d':
@@ -66,13 +66,13 @@ func hoursSign(r rune) byte {
 	return 0
 }
 
-// lexHours splits s into tokens, the last of which is tokenEnd. The text of tokens is never copied. loose says that
-// some signs stand for others.
+// lexHours splits s into tokens, and ends them with tokenEnd. It never copies their text. loose reports that some signs
+// were read as others.
 func lexHours(s string) (tokens []hoursToken, loose bool) {
 	tokens = make([]hoursToken, 0, 2+len(s)/2)
 	for pos := 0; pos < len(s); {
 		r, size := utf8.DecodeRuneInString(s[pos:])
-		if unicode.In(r, unicode.Zs, unicode.Zl, unicode.Cf) { // no tabs and line breaks: Validate refuses them everywhere
+		if unicode.In(r, unicode.Zs, unicode.Zl, unicode.Cf) { // not tabs or line breaks: Validate refuses those
 			pos += size
 			continue
 		}
@@ -132,7 +132,7 @@ func (t *hoursToken) lexNumber(s string) {
 	}
 }
 
-// digits reads decimal digits from pos on; n is right for up to four of them.
+// digits reads decimal digits starting at pos. n is correct for up to four digits.
 func digits(s string, pos int) (n, end int) {
 	for end = pos; end < len(s) && s[end] >= '0' && s[end] <= '9'; end++ {
 		if end-pos < 4 {
@@ -162,7 +162,7 @@ func (t *hoursToken) lexWord(s string) {
 		t.end += size
 	}
 	t.kind, t.detail = tokenBad, unknownWord
-	if t.end-t.pos > len("wednesday") { // the longest word there is
+	if t.end-t.pos > len("wednesday") { // the longest valid word
 		return
 	}
 	word := strings.ToLower(s[t.pos:t.end])
@@ -178,8 +178,7 @@ func (t *hoursToken) lexWord(s string) {
 const unknownWord = "expected a day (Mo, Tu, We, Th, Fr, Sa, Su, PH, SH), a month (Jan to Dec), " +
 	"week, open, off or unknown"
 
-// abbreviated returns which of the names begins with the word, which must have at least shortest letters; -1 if none
-// does.
+// abbreviated returns the index of the name that begins with word, or -1. The word needs at least shortest letters.
 func abbreviated(word string, names []string, shortest int) int {
 	if len(word) < shortest {
 		return -1

@@ -9,15 +9,15 @@ import (
 )
 
 // ParseHours reads opening hours in OpenStreetMap's opening_hours form. The error says which part of the text is not
-// understood and what was expected there, fit to be shown to whoever wrote the text. It is understood:
+// understood and what was expected there. It can be shown to the text's author. ParseHours understands:
 //
-//   - rules, divided by ";" (replaces), "," (adds) and "||" (asked if those before are silent); see Hours for what
-//     these mean
+//   - rules, separated by ";" (replaces), "," (adds) and "||" (fallback); see Hours for what these mean
 //   - 24/7
 //   - weekdays: Mo-Fr, Sa,Su, Fr-Mo, by their number in the month Mo[1], Th[1,3], Su[2-4], Fr[-1]
-//   - holidays: PH, SH, PH,Su, SH Mo-Fr, and days near them and near numbered weekdays: PH -1 day, Sa[1] +1 day
-//   - dates: Jan-Mar, Nov-Feb, Dec 25, Dec 24-26, Dec 24,31, Jan 1-31/7, Mar 1-Oct 31, Mar 1+, and with years 2030
-//     Dec 31, 2030 Dec 24-2031 Jan 6, 2030 Mar 1+
+//   - holidays: PH, SH, PH,Su, SH Mo-Fr
+//   - offsets from holidays and numbered weekdays: PH -1 day, Sa[1] +1 day
+//   - dates: Jan-Mar, Nov-Feb, Dec 25, Dec 24-26, Dec 24,31, Jan 1-31/7, Mar 1-Oct 31, Mar 1+
+//   - dates with years: 2030 Dec 31, 2030 Dec 24-2031 Jan 6, 2030 Mar 1+
 //   - dates that move: easter, easter -2 days, Mar Su[-1]-Oct Su[-1], easter-Oct Su[1] -1 day
 //   - years: 2030, 2030-2032, 2030-2040/2, 2030+
 //   - ISO weeks: week 10, week 1-53/2
@@ -25,11 +25,15 @@ import (
 //     repeated 10:00-16:00/90 or /01:30, by the sun 08:00-sunset, (sunrise+01:00)-dusk
 //   - open, off, closed, unknown, and "comments" before or after
 //
-// What mappers type beside the rules is read where it can mean one thing only: upper and lower case, more or fewer
-// blanks, longer English names (Mon, Sept), signs that look alike, a colon after the days, missing, doubled and left
-// over separators, hours without minutes (8-18), with a full stop (8.30-18.30) or without anything (0830-1830), and
-// selectors in another order (08:00-18:00 Apr-Oct). Four digits are years from 1900 on, unless they follow a day;
-// "2000-2200" alone can be both, and is an error. Other languages, am and pm are for package openinghours.
+// It also accepts informal spellings if they are unambiguous:
+//
+//   - upper and lower case, extra or missing blanks, longer English names (Mon, Sept), and lookalike signs
+//   - a colon after the days, and missing, doubled or stray separators
+//   - times without minutes (8-18), with a full stop (8.30-18.30) or without a separator (0830-1830)
+//   - selectors in another order (08:00-18:00 Apr-Oct)
+//
+// A four-digit number of at least 1900 is a year, unless it follows a day. "2000-2200" alone could be years or times,
+// so it is an error. Package openinghours handles other languages, am and pm.
 func ParseHours(s string) (*Hours, error) {
 	switch {
 	case len(s) > MaxHoursBytes:
@@ -50,13 +54,13 @@ func ParseHours(s string) (*Hours, error) {
 	return h, nil
 }
 
-// hoursParser reads tokens from left to right, without going back; each loop consumes at least one token a turn.
+// hoursParser reads tokens from left to right without backtracking. Every loop iteration consumes at least one token.
 type hoursParser struct {
 	text   string
 	tokens []hoursToken
 	i      int        // never past the last token, tokenEnd
-	ends   []hoursEnd // of the rule that is being read
-	loose  bool       // something was overlooked
+	ends   []hoursEnd // the open ends of the current rule
+	loose  bool       // an informal spelling was accepted
 }
 
 func (p *hoursParser) tok() hoursToken { return p.tokens[p.i] }
@@ -75,7 +79,7 @@ func (p *hoursParser) accept(kind byte) bool {
 	return true
 }
 
-// expected reports the next token as the one that is not understood.
+// expected returns an error that says what was expected instead of the next token.
 func (p *hoursParser) expected(format string, args ...any) error {
 	t := p.tok()
 	detail := "expected " + fmt.Sprintf(format, args...)
@@ -88,7 +92,7 @@ func (p *hoursParser) expected(format string, args ...any) error {
 	return p.fault(t, detail)
 }
 
-// fault quotes the text from t on.
+// fault returns an error that quotes the text starting at t.
 func (p *hoursParser) fault(t hoursToken, detail string) error {
 	const most = 40
 	part := p.text[t.pos:]
@@ -124,7 +128,8 @@ func (p *hoursParser) parse() (*hoursRules, error) {
 	}
 }
 
-// separator consumes all that divides two rules. Nothing is like a comma: "Mo-Fr 08:00-12:00 Sa 08:00-10:00".
+// separator consumes the separators between two rules. A missing separator counts as a comma, as in "Mo-Fr 08:00-12:00
+// Sa 08:00-10:00".
 func (p *hoursParser) separator() byte {
 	strongest := byte(',')
 	for start := p.i; ; p.skip(1) {
@@ -164,7 +169,7 @@ type hoursParts struct {
 	stateFirst                         bool // "closed Mo"
 }
 
-// rule reads one rule. names tells whether it names days, and is not for every day.
+// rule reads one rule. names reports whether the rule selects particular days.
 func (p *hoursParser) rule(r *hoursRule) (names bool, err error) {
 	var has hoursParts
 	for start := p.i; err == nil; {
@@ -223,8 +228,8 @@ func (p *hoursParser) endRule(r *hoursRule, has hoursParts, first hoursToken) er
 	return nil
 }
 
-// fitsState tells whether what comes next can belong to a rule that has said "off" or "open" already: all after
-// "closed Mo", times after "Mo open", dates after "Mo off". "Mo off 10:00-18:00" can mean two things.
+// fitsState reports whether the next token can belong to a rule that already has "off" or "open". Anything may follow
+// "closed Mo", times may follow "Mo open", and dates may follow "Mo off". "Mo off 10:00-18:00" is ambiguous.
 func (p *hoursParser) fitsState(r *hoursRule, has hoursParts) bool {
 	if p.atTime(has) {
 		return !has.days || r.state == hoursOpen
@@ -232,7 +237,7 @@ func (p *hoursParser) fitsState(r *hoursRule, has hoursParts) bool {
 	return (has.stateFirst || p.atDates(has) && !has.dates) && p.tok().kind != tokenState
 }
 
-// endsAfter tells whether the rule ends, but for a comment, after n more tokens.
+// endsAfter reports whether the rule ends after n more tokens and an optional comment.
 func (p *hoursParser) endsAfter(n int) bool {
 	if p.peek(n).kind == tokenComment {
 		n++
@@ -240,8 +245,8 @@ func (p *hoursParser) endsAfter(n int) bool {
 	return strings.IndexByte("E,;|", p.peek(n).kind) >= 0
 }
 
-// fitsTimes tells whether what comes next can belong to a rule that has its times already: a state, or dates or days
-// that it did not name before them.
+// fitsTimes reports whether the next token can belong to a rule that already has its times. A state can. Dates or days
+// can if the rule has none yet.
 func (p *hoursParser) fitsTimes(has hoursParts) bool {
 	switch {
 	case p.atDates(has):
@@ -252,13 +257,13 @@ func (p *hoursParser) fitsTimes(has hoursParts) bool {
 	return p.tok().kind == tokenState
 }
 
-// atEnd tells whether a rule ends here by a separator.
+// atEnd reports whether a separator or the end of the text is next.
 func (p *hoursParser) atEnd() bool { return strings.IndexByte("E,;|", p.tok().kind) >= 0 }
 
 func (p *hoursParser) atDays() bool { return p.peek(0).isDay() }
 
-// nextBegins tells whether the next rule begins here without a separator: days or dates come again, and what happens
-// then.
+// nextBegins reports whether a new rule begins here without a separator. It does if days or dates come again, with
+// their own times or state.
 func (p *hoursParser) nextBegins(has hoursParts) bool {
 	complete := has.state && !has.stateFirst
 	if !complete && !has.times {
@@ -273,8 +278,8 @@ func (p *hoursParser) nextBegins(has hoursParts) bool {
 	return p.follows() == tokenState
 }
 
-// follows tells what this rule still says about the days that come next: tokenTime for times, tokenState if it is off
-// or unknown then, 0 for nothing.
+// follows looks ahead at what the rule says about the days that come next. It returns tokenTime for times, tokenState
+// for off or unknown, and 0 for nothing.
 func (p *hoursParser) follows() byte {
 	if !p.atDays() && !p.atDates(hoursParts{}) {
 		return 0

@@ -2,9 +2,9 @@ package shortline
 
 import "time"
 
-// This file evaluates rules that look at more than the weekday, and compiles the others.
+// This file evaluates rules that depend on more than the weekday, and compiles the others.
 
-// hoursState is what the rules say about a moment. The greater one prevails where two days speak of the same moment.
+// hoursState is what the rules say about a moment. If spans of two days cover the same moment, the greater state wins.
 type hoursState uint8
 
 const (
@@ -17,10 +17,10 @@ const (
 // hoursRules are the rules of a value in their order.
 type hoursRules struct {
 	list     []hoursRule
-	weeks    bool // some rule looks at the week's number
+	weeks    bool // some rule depends on the week's number
 	late     bool // some rule has spans that reach into the next day
-	holidays bool // some rule looks at public holidays
-	sun      bool // some rule looks at the sun
+	holidays bool // some rule depends on public holidays
+	sun      bool // some rule depends on the sun
 }
 
 // hoursRule is one rule. Its selectors all have to match; an empty one matches every day.
@@ -33,11 +33,11 @@ type hoursRule struct {
 	years    []hoursRange
 	dates    []hoursDates
 	weeks    []hoursRange
-	days     []hoursDays // these, or weekdays
+	days     []hoursDays // a day must match these or weekdays
 	spans    []hoursSpan // empty: the whole day
 }
 
-// hoursRange is from, from+step and so on up to and with to.
+// hoursRange is from, from+step and so on, up to and including to.
 type hoursRange struct{ from, to, step int }
 
 // hoursDates is a range of dates. With years, from and to are year<<9 + month<<5 + day; without, month<<5 + day, and
@@ -45,10 +45,10 @@ type hoursRange struct{ from, to, step int }
 type hoursDates struct {
 	dated    bool
 	from, to int
-	moving   *[2]hoursDate // instead of from and to, where one of them differs from year to year
+	moving   *[2]hoursDate // replaces from and to if one of them differs from year to year
 }
 
-// hoursDays are weekdays that are not all alike, or holidays.
+// hoursDays selects numbered weekdays or holidays.
 type hoursDays struct {
 	weekdays uint8
 	numbers  uint16 // in the month, as hoursDay.numbers; 0 for all
@@ -61,17 +61,17 @@ const (
 	schoolHoliday
 )
 
-// hoursSpan is from one minute of the day on and before another, which may lie in the next day.
+// hoursSpan is the half-open range [from, to) in minutes of the day. It may end on the next day.
 type hoursSpan struct {
 	from, to       int16
-	fromSun, toSun sunEvent // from and to are minutes after these, if there are any
+	fromSun, toSun sunEvent // if set, from and to are minutes after these events
 	doubtful       bool     // unknown, not open
 }
 
-// sunEvent is 1 more than its place in Sun.SunTimes; 0 stands for midnight.
+// sunEvent is an index into the result of Sun.SunTimes, plus 1. The value 0 stands for midnight.
 type sunEvent uint8
 
-// weekly tells whether nothing but the weekday matters.
+// weekly reports whether the rules depend only on the weekday.
 func (rs *hoursRules) weekly() bool {
 	for i := range rs.list {
 		r := &rs.list[i]
@@ -95,7 +95,7 @@ func (rs *hoursRules) at(wall int64, a Almanac) OpenState {
 	return state
 }
 
-// next is Hours.nextOnClock.
+// next implements Hours.nextOnClock.
 func (rs *hoursRules) next(from, end int64, a Almanac) (now OpenState, second int64, to OpenState) {
 	second = floorMod(from, secondsPerDay)
 	v, minute := newHoursView(int((from-second)/secondsPerDay), a, rs), int(second/60)
@@ -114,8 +114,7 @@ func (rs *hoursRules) next(from, end int64, a Almanac) (now OpenState, second in
 	}
 }
 
-// judge returns the state at a minute of today, and the next minute at which it may be another one, at most
-// minutesPerDay.
+// judge returns the state at a minute of today, and the next minute at which it may change (at most minutesPerDay).
 func (rs *hoursRules) judge(v *hoursView, minute int) (state OpenState, until int) {
 	first, until := rs.say(v, minute)
 	for v.assumeNext() {
@@ -133,9 +132,9 @@ func (rs *hoursRules) judge(v *hoursView, minute int) (state OpenState, until in
 	return Closed, until
 }
 
-// say is judge for one assumption about the days of which nobody knows whether they are holidays.
+// say is like judge, under one assumption about the unknown holidays.
 func (rs *hoursRules) say(v *hoursView, minute int) (state hoursState, until int) {
-	var a, b hoursState // what the spans say that started today, and those that started yesterday
+	var a, b hoursState // the states from spans that started today (a) and yesterday (b)
 	until = minutesPerDay
 	for i := range rs.list {
 		r := &rs.list[i]
@@ -177,19 +176,19 @@ func (rs *hoursRules) say(v *hoursView, minute int) (state hoursState, until int
 	return max(a, b), until
 }
 
-// over returns what holds of a day for which the rule says something, or nothing, after others.
+// over combines the state from earlier rules with what this rule says on a day that it matches.
 func (r *hoursRule) over(before, says hoursState) hoursState {
 	switch {
 	case !r.adds || r.state == hoursClosed:
 		return says
 	case r.state == hoursOpen || says == hoursSilent:
-		return max(before, says) // an open end that is added leaves open what is
+		return max(before, says) // an added open end does not turn open into unknown
 	}
 	return says
 }
 
-// says is what the rule says of a minute, which counts from the start of a day that it matches. until is lowered to the
-// next minute at which that changes.
+// says returns the rule's state at a minute, counted from the start of a day that it matches. It lowers until to the
+// next minute at which that state changes.
 func (r *hoursRule) says(v *hoursView, d *hoursDay, minute int, until *int) (said hoursState) {
 	if len(r.spans) == 0 {
 		if minute < minutesPerDay {
@@ -218,8 +217,8 @@ func (r *hoursRule) says(v *hoursView, d *hoursDay, minute int, until *int) (sai
 	return said
 }
 
-// underSun returns the span on a day. Where nobody knows the sun it is not sure, and as long as it can be: the sun
-// rises before noon and sets after it.
+// underSun returns the span on a day. If the sun's times are unknown, sure is false and the span is the widest
+// possible, given that the sun rises before noon and sets after it.
 func (s *hoursSpan) underSun(v *hoursView, d *hoursDay) (from, to int, sure bool) {
 	times, known := v.sun(d)
 	from, to = int(s.from), int(s.to)
@@ -291,8 +290,8 @@ func matchesRange(ranges []hoursRange, n int) bool {
 	return len(ranges) == 0
 }
 
-// hoursView is what there is to know about today and yesterday. Where nobody knows whether a day is a holiday, it
-// assumes one case after the other.
+// hoursView holds what is known about today and yesterday. If it is unknown whether a day is a holiday, the view
+// assumes each case in turn.
 type hoursView struct {
 	today, yesterday hoursDay
 	weeks            bool
@@ -303,11 +302,11 @@ type hoursView struct {
 	} // the days in doubt
 	doubts int
 	yes    uint // a bit for each of them: assumed to be a holiday
-	lost   bool // there were more
+	lost   bool // more than maxDoubts were in doubt
 }
 
-// maxDoubts bounds the cases that are gone through, which are two to the power of it. Rules for PH and SH have 2 on a
-// day, and 4 if there are hours past midnight.
+// maxDoubts bounds the unknown holidays, since n of them make 2^n cases. Rules for PH and SH cause 2 on a day, or 4
+// with hours past midnight.
 const maxDoubts = 6
 
 func newHoursView(day int, a Almanac, rules *hoursRules) hoursView {
@@ -318,13 +317,13 @@ func newHoursView(day int, a Almanac, rules *hoursRules) hoursView {
 	return v
 }
 
-// nextDay makes today yesterday.
+// nextDay advances the view by one day.
 func (v *hoursView) nextDay() {
 	v.yesterday, v.today = v.today, newHoursDay(v.today.number+1, v.weeks)
 	v.doubts, v.yes, v.lost = 0, 0, false
 }
 
-// assumeNext goes on to the next case. After the last one it begins anew, and returns false.
+// assumeNext moves to the next case. After the last one it wraps around and returns false.
 func (v *hoursView) assumeNext() bool {
 	v.yes = (v.yes + 1) & (1<<v.doubts - 1)
 	return v.yes != 0

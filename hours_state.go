@@ -2,7 +2,7 @@ package shortline
 
 import "time"
 
-// OpenState is whether a store is open at a moment, as far as anybody can tell.
+// OpenState says whether a store is open at a moment, or that this is unknown.
 type OpenState uint8
 
 // The states of a store.
@@ -12,22 +12,23 @@ const (
 	Open
 )
 
-// Almanac is what opening hours ask about the place of a store, beside its clock. A nil Almanac knows nothing.
+// Almanac provides the facts about a store's location that opening hours need, apart from the time zone. With a nil
+// Almanac they are all unknown.
 type Almanac interface {
-	// Holiday tells whether a day is a public holiday there; known is false where nobody can say.
+	// Holiday reports whether a day is a public holiday there. known is false if there is no data.
 	Holiday(year int, month time.Month, day int) (holiday, known bool)
 }
 
-// Sun is what an Almanac may know besides: hours such as "sunrise-sunset" ask for it.
+// Sun is an optional interface of an Almanac. Hours such as "sunrise-sunset" need it.
 type Sun interface {
-	// SunTimes returns when dawn, sunrise, sunset and dusk are on a day, in minutes after midnight on the store's
-	// clock. known is false where nobody can say, or the sun does not rise or set.
+	// SunTimes returns dawn, sunrise, sunset and dusk of a day, in minutes after midnight on the store's clock. known
+	// is false if there is no data, or if the sun does not rise or set.
 	SunTimes(year int, month time.Month, day int) (minutes [4]int, known bool)
 }
 
-// StateAt tells whether the store is open at t, which must be in the store's time zone, for only its wall clock is
-// looked at: an hour that a change of the clock repeats is judged twice alike, one that it skips never comes. A span
-// is open from its first minute on, and closed from the minute that it ends with. StateAt does not allocate.
+// StateAt returns the store's state at t. t must be in the store's time zone, because only its wall clock counts. An
+// hour that a clock change repeats has the same states both times, and a skipped hour never occurs. A span includes its
+// start and excludes its end. StateAt does not allocate.
 func (h *Hours) StateAt(t time.Time, a Almanac) OpenState {
 	_, offset := t.Zone()
 	wall := t.Unix() + int64(offset)
@@ -37,12 +38,12 @@ func (h *Hours) StateAt(t time.Time, a Almanac) OpenState {
 	return h.rules.at(wall, a)
 }
 
-// NextChange is the first moment after t, and at most within later, at which the state is another one than at t. ok is
-// false where there is none. t must be in the store's time zone, and the answer is. NextChange does not allocate.
+// NextChange returns the first moment after t, up to t+within, at which the state changes. ok is false if there is
+// none. t must be in the store's time zone, and the result is in that zone too. NextChange does not allocate.
 func (h *Hours) NextChange(t time.Time, a Almanac, within time.Duration) (at time.Time, to OpenState, ok bool) {
 	last := t.Add(within).Unix()
 	for from, before, later := t, Closed, false; ; later = true {
-		// The clock runs evenly until it is changed.
+		// The wall clock runs evenly until the zone's offset changes.
 		_, offset := from.Zone()
 		_, changed := from.ZoneBounds()
 		end := last + 1
@@ -62,8 +63,8 @@ func (h *Hours) NextChange(t time.Time, a Almanac, within time.Duration) (at tim
 	}
 }
 
-// nextOnClock returns the state now, and the first second before end at which it is another one, to. to is now if there
-// is none. Seconds are counted on the wall clock, from 1970-01-01 on.
+// nextOnClock returns the current state, the first second before end at which it changes, and the new state. If it does
+// not change, to equals now. Seconds count on the wall clock since 1970-01-01.
 func (h *Hours) nextOnClock(from, end int64, a Almanac) (now OpenState, second int64, to OpenState) {
 	if h.rules != nil {
 		return h.rules.next(from, end, a)
@@ -87,10 +88,10 @@ func (h *Hours) nextOnClock(from, end int64, a Almanac) (now OpenState, second i
 // AsksAlmanac tells whether the answer for any moment depends on an Almanac.
 func (h *Hours) AsksAlmanac() bool { return h.rules != nil && (h.rules.holidays || h.rules.sun) }
 
-// AsksSun tells whether it depends on an Almanac that is also a Sun.
+// AsksSun reports whether the answer for any moment depends on an Almanac that is also a Sun.
 func (h *Hours) AsksSun() bool { return h.rules != nil && h.rules.sun }
 
-// minuteOfWeek returns the minute, from Monday 00:00 on, of a second that is counted from 1970-01-01.
+// minuteOfWeek converts seconds since 1970-01-01 to minutes since Monday 00:00.
 func minuteOfWeek(wall int64) int {
 	const monday = 3 * secondsPerDay // 1970-01-01 was a Thursday
 	return int(floorMod(wall+monday, 7*secondsPerDay) / 60)
@@ -99,7 +100,7 @@ func minuteOfWeek(wall int64) int {
 // weekdayOf returns the weekday of a day that is counted from 1970-01-01, a Thursday; Monday is 0.
 func weekdayOf(day int) int { return int(floorMod(int64(day)+3, 7)) }
 
-// floorMod returns the remainder of a/n that is not negative.
+// floorMod returns the non-negative remainder of a/n.
 func floorMod(a, n int64) int64 {
 	if a %= n; a < 0 {
 		a += n

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// calendar is an Almanac for tests: public holidays by date, and false for the days of which nobody knows.
+// calendar is an Almanac for tests. It maps a date to true for a public holiday, and to false for an unknown day.
 type calendar map[string]bool
 
 func (c calendar) Holiday(year int, month time.Month, day int) (holiday, known bool) {
@@ -35,7 +35,7 @@ func TestStateAt(t *testing.T) {
 		almanac   Almanac
 		want      OpenState
 	}{
-		// hours that were read wrong once
+		// regression cases
 		{"1000-2200", "2026-12-24 03:00", nil, Closed},
 		{"1000-2200", "2026-12-24 21:59", nil, Open},
 		{"0900-1700", "2026-12-24 09:00", nil, Open},
@@ -48,7 +48,7 @@ func TestStateAt(t *testing.T) {
 		{"Fr-Sa 23:00+", "2026-12-25 23:30", nil, Open},
 		{"Fr-Sa 23:00+", "2026-12-26 01:30", nil, OpenUnknown},
 		{"Fr-Sa 23:00+", "2026-12-26 07:00", nil, Closed},
-		// holidays that are known, and not
+		// known and unknown holidays
 		{"Mo-Fr 09:00-18:00; PH off", "2026-12-24 12:00", known, Open},
 		{"Mo-Fr 09:00-18:00; PH off", "2026-12-28 12:00", known, OpenUnknown},
 		{"Mo-Fr 09:00-18:00; PH off", "2026-12-28 18:00", known, Closed},
@@ -132,7 +132,7 @@ func TestStateAt(t *testing.T) {
 		{"Sa[1],Sa[1] +1 day 10:00-12:00", "2026-12-06 10:00", nil, Open},
 		{"Jan 1-31/7 10:00-12:00", "2026-01-15 10:00", nil, Open},
 		{"Jan 1-31/7 10:00-12:00", "2026-01-16 10:00", nil, Closed},
-		// as people type
+		// informal spellings
 		{"Mo-Fr 8-18", "2026-12-24 17:59", nil, Open},
 		{"Mo-Fr 8.30-18.30", "2026-12-24 08:29", nil, Closed},
 		{"Mo.-Fr. 8:30-18:30", "2026-12-24 08:30", nil, Open},
@@ -267,7 +267,7 @@ func randomHours(rnd *rand.Rand) string {
 	return text
 }
 
-// NextChange finds what a walk from minute to minute does, around changes of the clock by an hour and by half of one.
+// NextChange agrees with a minute-by-minute walk, around clock changes of an hour and of half an hour.
 func TestNextChangeAgainstWalk(t *testing.T) {
 	rounds := 1500
 	if testing.Short() {

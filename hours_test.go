@@ -101,7 +101,7 @@ func TestOpenAt(t *testing.T) {
 		{"Mo 17:00+", "2024-01-01 23:59", true},
 		{"Mo 17:00+", "2024-01-02 00:00", false},
 		{"Mo 17:00-23:00+", "2024-01-01 23:00", false},
-		// rules over rules
+		// rules that override earlier ones
 		{"Mo-Su 08:00-18:00; We 10:00-12:00", "2024-01-03 09:00", false},
 		{"Mo-Su 08:00-18:00; We 10:00-12:00", "2024-01-03 10:00", true},
 		{"We 10:00-12:00; 08:00-18:00", "2024-01-03 09:00", true},
@@ -130,7 +130,7 @@ func TestOpenAt(t *testing.T) {
 		{`"summer": Jun-Aug 08:00-18:00`, "2024-05-31 08:00", false},
 		{"Mo-Fr 08:00-18:00 unknown", "2024-01-01 08:00", false},
 		{`24/7; Dec 25 CLOSED "Christmas"`, "2024-12-25 08:00", false},
-		// nobody knows the holidays: no sure answer where they matter
+		// holidays are unknown, so the answer is uncertain where they matter
 		{"PH 08:00-18:00", "2024-12-25 08:00", false},
 		{"Mo-Su,PH 09:00-18:00", "2024-01-07 09:00", true},
 		{"PH,Mo,SH 09:00-18:00", "2024-01-01 09:00", true},
@@ -227,7 +227,7 @@ func TestOpenAt(t *testing.T) {
 	}
 }
 
-// An hour that the clock repeats is judged twice alike, and seconds do not matter.
+// An hour that the clock repeats has the same states both times, and seconds do not matter.
 func TestOpenAtRepeatedHour(t *testing.T) {
 	first := time.Date(2024, 11, 3, 5, 59, 59, 999, time.UTC).In(newYork(t)) // 01:59:59 EDT
 	for _, text := range []string{"Su 01:00-02:00", "Nov 3 01:00-02:00"} {
@@ -336,7 +336,7 @@ func TestParseHoursFaults(t *testing.T) {
 	}
 }
 
-// weekRule is a rule of weekdays as the reference evaluator knows it: apart from the parser and its types.
+// weekRule is a weekday rule of the reference evaluator, which is independent of the parser and its types.
 type weekRule struct {
 	separator string // before it; "" for the first
 	days      [7]bool
@@ -381,8 +381,8 @@ func randomWeekRules(rnd *rand.Rand) []weekRule {
 	return rules
 }
 
-// paintWeek evaluates rules by painting, for each weekday, the two days that follow its midnight with 1 (closed),
-// 2 (unknown) or 3 (open), and laying each day over the second half of the day before.
+// paintWeek is the reference evaluator. For each weekday it paints the 48 hours after midnight with 1 (closed), 2
+// (unknown) or 3 (open). Then it lays each day over the second half of the day before.
 func paintWeek(rules []weekRule) (answer [minutesPerWeek]byte) {
 	var paint [7][2 * minutesPerDay]byte
 	see := func() (seen [minutesPerWeek]byte) {
@@ -430,8 +430,8 @@ func paintWeek(rules []weekRule) (answer [minutesPerWeek]byte) {
 	return see()
 }
 
-// The compiled week, the rules one by one, and the rules bound to dates that always hold agree with the painter, for
-// every minute of a week over which the clock changes nowhere.
+// Three forms must agree with paintWeek: the compiled week, the uncompiled rules, and the rules with dates that always
+// match. The test checks every minute of a week without a clock change.
 func TestCompiledWeekAgainstPainter(t *testing.T) {
 	rounds := 300
 	if testing.Short() {
@@ -470,7 +470,7 @@ func TestCompiledWeekAgainstPainter(t *testing.T) {
 	}
 }
 
-// Reading the date from seconds agrees with package time, in zones with odd offsets, from before 1970 on.
+// The conversion from seconds to a date agrees with package time, also in zones with odd offsets and before 1970.
 func TestHoursDayAgainstTime(t *testing.T) {
 	zones := []*time.Location{time.UTC, newYork(t), time.FixedZone("+5:45", 20700), time.FixedZone("-11:59:30", -43170)}
 	rnd := rand.New(rand.NewPCG(7, 7))

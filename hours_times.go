@@ -2,7 +2,7 @@ package shortline
 
 // This file reads the times of a rule.
 
-// hoursEnd is an end that is left open, of one of the rule's spans.
+// hoursEnd is the open end of one of the rule's spans.
 type hoursEnd struct {
 	span  int
 	after int16 // the last time that is written
@@ -14,8 +14,8 @@ func (p *hoursParser) atAlways() bool {
 	return t.kind == tokenNumber && t.n == 24 && p.peek(1).kind == '/' && u.kind == tokenNumber && u.n == 7
 }
 
-// atTime tells whether a time is next. Numbers without minutes are times only between others, and where they cannot be
-// days of a month.
+// atTime reports whether a time is next. A plain number is a time only in a range such as 8-18, and only if it cannot
+// be a day of the month.
 func (p *hoursParser) atTime(has hoursParts) bool {
 	t := p.tok()
 	switch {
@@ -112,11 +112,11 @@ func (p *hoursParser) span(r *hoursRule) error {
 	return nil
 }
 
-// openEnd consumes a plus sign that leaves the end open, and does not stand for "and".
+// openEnd consumes a plus sign if it marks an open end, but not if it means "and".
 func (p *hoursParser) openEnd() bool { return p.peek(1).kind != tokenTime && p.accept('+') }
 
-// halfDay tells whether the span that begins with first and was just read is of the kind "9-5" or "9-12, 2-5": hours
-// without minutes that end before they begin, or begin before those that were read earlier end.
+// halfDay reports whether the span just read, which begins at first, uses a 12-hour clock as in "9-5" or "9-12, 2-5".
+// Such a span has no minutes. It ends before it begins, or begins before the previous span ends.
 func (p *hoursParser) halfDay(first hoursToken, earlier []hoursSpan) bool {
 	last := p.tokens[p.i-1]
 	if first.kind != tokenNumber || last.kind != tokenNumber {
@@ -142,7 +142,7 @@ func (p *hoursParser) repetition() (repeated bool, err error) {
 	return true, nil
 }
 
-// endTimes adds to the rule's spans what is unknown after their open ends: for some hours, or until the next span.
+// endTimes adds an unknown span after each open end of the rule. It lasts some hours, or until the next span.
 func (p *hoursParser) endTimes(r *hoursRule) {
 	spans := r.spans
 	for _, end := range p.ends {

@@ -21,29 +21,29 @@ const (
 	ScopeQueueWrite  Scope = "queue:write"  // report queues, of all stores or of those that the key names
 	ScopeStoresWrite Scope = "stores:write" // create, change, delete and import stores, and manage their till keys
 	ScopeRead        Scope = "read"         // read, where reads need a key
-	ScopeAdmin       Scope = "admin"        // everything, and the operator's verbs
+	ScopeAdmin       Scope = "admin"        // everything, including the operator's actions
 )
 
-// Scopes lists every scope there is.
+// Scopes lists all scopes.
 func Scopes() []Scope { return []Scope{ScopeQueueWrite, ScopeStoresWrite, ScopeRead, ScopeAdmin} }
 
 // KeyID is the public part of an API key; it may be shown and logged.
 type KeyID string
 
-// Key is an API key as it is stored: the secret itself is not in it, only its hash.
+// Key is a stored API key. It holds only the hash of the secret.
 type Key struct {
 	ID     KeyID   `json:"id" doc:"The public part of the key"`
 	Name   string  `json:"name" doc:"Who or what the key is for"`
 	Scopes []Scope `json:"scopes" doc:"What it may do: queue:write, stores:write, read, admin"`
 	// Stores limits ScopeQueueWrite to these; empty means all.
 	Stores []StoreID `json:"stores,omitempty" doc:"The stores that queue:write is for; all where absent"`
-	// Hash is the SHA-256 of the secret. The secret has 160 random bits, so that a slow hash would add nothing.
+	// Hash is the SHA-256 of the secret. The secret has 160 random bits, so a slow hash would add nothing.
 	Hash      [sha256.Size]byte `json:"-"`
 	CreatedAt time.Time         `json:"created_at" doc:"When it was made"`
 	RevokedAt *time.Time        `json:"revoked_at,omitempty" doc:"When it was revoked, if it was"`
-	// ExpiresAt is when the key ends by itself; nil: never.
+	// ExpiresAt is when the key expires. Nil means never.
 	ExpiresAt *time.Time `json:"expires_at,omitempty" doc:"When it ends by itself; never where absent"`
-	// LastUsedAt is when the key was last used, to the hour; nil: never, as far as is known.
+	// LastUsedAt is when the key was last used, to the hour. Nil means that no use is known.
 	LastUsedAt *time.Time `json:"last_used_at,omitempty" doc:"When it was last used, to the hour"`
 	Rev        uint64     `json:"-"`
 }
@@ -54,8 +54,8 @@ type KeyUse struct {
 	At time.Time
 }
 
-// Follow makes k a later state of old, whatever k was made of: what was revoked stays so, an end only comes nearer, and the newest use counts.
-// So a change that was made of an older state, or that comes late, opens no door again.
+// Follow makes k a valid successor of old: a revoked key stays revoked, the expiry only moves earlier, and the latest
+// use wins. So a change that arrives late, or is based on a stale state, cannot restore access.
 func (k *Key) Follow(old *Key) {
 	if old.RevokedAt != nil {
 		k.RevokedAt = old.RevokedAt
@@ -78,7 +78,7 @@ var keyEncoding = base32.NewEncoding(keyAlphabet).WithPadding(base32.NoPadding)
 // NewKey makes an API key and returns it with its secret form "sl_ID_SECRET", which is shown once and kept nowhere.
 func NewKey(name string, scopes []Scope, stores []StoreID, now time.Time) (Key, string, error) {
 	var random [keyBytes]byte
-	_, _ = rand.Read(random[:]) // it never fails: it ends the program where the system has no entropy
+	_, _ = rand.Read(random[:]) // never returns an error: it crashes the program if the system has no entropy
 	return newKey(random, name, scopes, stores, now)
 }
 
@@ -120,7 +120,7 @@ func ParseKey(text string) (KeyID, [sha256.Size]byte, error) {
 	return KeyID(id), sha256.Sum256([]byte(secret)), nil
 }
 
-// Matches tells in constant time whether the hash is that of the key's secret, and that the key is not revoked.
+// Matches reports whether hash matches the key's secret and the key is not revoked. It compares in constant time.
 func (k *Key) Matches(hash [sha256.Size]byte) bool {
 	return subtle.ConstantTimeCompare(k.Hash[:], hash[:]) == 1 && k.RevokedAt == nil
 }

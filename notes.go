@@ -2,17 +2,19 @@ package shortline
 
 import "time"
 
-// LineNotes are what is known of a store's line beside its length. Each part has an order of its own, so that it does not matter in which order
-// notes come, nor whether one comes twice: Merge keeps what is newer.
+// LineNotes holds what is known about a store's line besides its length. Each part has its own time or rev, and Merge
+// keeps the newer one. So notes may arrive in any order, or twice.
 type LineNotes struct {
-	// Usual is what is usual at the store, in the words of package insight; UsualAt is when that was worked out.
+	// Usual is the store's usual line, encoded by package insight. UsualAt is when it was computed.
 	Usual   []byte    `json:"usual,omitempty"`
 	UsualAt time.Time `json:"usual_at,omitzero"`
-	// ClosedUntil is until when the store takes nobody, whatever its hours say; ClosedAt is when it said so. A time that has passed means nothing.
-	// With the zero time it takes people again, and a deleted store has that too, so that an old note does not close the one that comes after it.
+	// ClosedUntil closes the store until that time, regardless of its hours. ClosedAt is when the store reported this.
+	// A past time has no effect, and the zero time reopens the store. A deleted store also gets the zero time, so that
+	// an old note cannot close the next store with its id.
 	ClosedUntil time.Time `json:"closed_until,omitzero"`
 	ClosedAt    time.Time `json:"closed_at,omitzero"`
-	// WaitS is the wait that was reported instead of a length, in seconds. It belongs to the queue of the rev WaitRev and to no other.
+	// WaitS is the wait that was reported instead of a length, in seconds. It is valid only while the queue's rev is
+	// WaitRev.
 	WaitS   int    `json:"wait_s,omitempty"`
 	WaitRev uint64 `json:"wait_rev,omitempty"`
 }
@@ -31,10 +33,10 @@ func (n LineNotes) Merge(o *LineNotes) LineNotes {
 	return n
 }
 
-// MaxUsualBytes is the most that LineNotes.Usual can take.
+// MaxUsualBytes is the maximum size of LineNotes.Usual.
 const MaxUsualBytes = 1 << 10
 
-// UsualUpdate brings a store's LineNotes.Usual, worked out at At.
+// UsualUpdate sets a store's LineNotes.Usual. At is when it was computed.
 type UsualUpdate struct {
 	ID    StoreID
 	Usual []byte

@@ -8,15 +8,14 @@ import (
 const (
 	// MaxQueueLength is the greatest length that a queue can have; a greater result is clamped to it.
 	MaxQueueLength = 1_000_000
-	// Withdrawn is the length of a queue whose last report was taken back: nothing is known of it. Nodes that do not know that take it for the
-	// longest queue of all, so that they send nobody there.
+	// Withdrawn is the length of a queue whose last report was withdrawn, so its real length is unknown. Nodes that do
+	// not know this value treat it as the longest queue, and so send nobody there.
 	Withdrawn = MaxQueueLength + 1
 	// MaxReportedWaitS is the longest wait that can be reported, in seconds.
 	MaxReportedWaitS = 24 * 60 * 60
 )
 
-// DefaultServiceS is the mean seconds to serve one person that is assumed for a store that neither gives nor has
-// learned its own.
+// DefaultServiceS is the mean seconds to serve one person at a store that has no given or learned service time.
 const DefaultServiceS = 60
 
 // Queue is the live state of one store's line.
@@ -27,7 +26,7 @@ type Queue struct {
 	UpdatedAt time.Time
 	// Rev grows by one with every change of the row, under the row's lock. The greater one is newer.
 	Rev uint64
-	// LearnedS is the mean seconds to serve one person, as far as reports up to this one tell (Flow); 0: not known.
+	// LearnedS is the mean seconds to serve one person, learned from the reports so far (see Flow). 0 means unknown.
 	LearnedS float64 `json:",omitempty"`
 }
 
@@ -36,17 +35,17 @@ type QueueUpdate struct {
 	ID     StoreID
 	Length *int
 	Delta  *int
-	// WaitS is the wait of somebody who joins, in seconds, as those know it who count no heads.
+	// WaitS is the wait of somebody who joins now, in seconds. It is for stores that do not count people.
 	WaitS *int
 	// Withdraw takes the last report back.
 	Withdraw bool
-	// ClosedUntil says that the store takes nobody until then; a time that has passed, that it does again. It says nothing of the length.
+	// ClosedUntil closes the store until that time. A past time reopens it. It does not affect the length.
 	ClosedUntil *time.Time
-	// ObservedAt is when the store saw it; zero means: when it is committed.
+	// ObservedAt is when the store observed the line. Zero means the time of the commit.
 	ObservedAt time.Time
 }
 
-// MaxClockSkew is how far in the future an observation may lie before it is not applied.
+// MaxClockSkew is how far in the future an observation may be and still be applied.
 const MaxClockSkew = 5 * time.Second
 
 // Reasons for which an update is not applied.
@@ -55,20 +54,25 @@ const (
 	ReasonFuture = "observed_at is in the future; check the clock of the sender"
 )
 
-// QueueResult is what became of a QueueUpdate: the queue as it is now, and how the update fared.
+// QueueResult is the outcome of a QueueUpdate, with the current queue.
 type QueueResult struct {
 	Queue   Queue  `json:"queue"`
 	Applied bool   `json:"applied"`
 	Reason  string `json:"reason,omitempty"`  // why it was not applied
-	Clamped bool   `json:"clamped,omitempty"` // the result was outside 0 to MaxQueueLength and was brought back into it
-	// Notes are those of the line after an update with WaitS or ClosedUntil, without Usual. Other updates do not look at them.
+	Clamped bool   `json:"clamped,omitempty"` // the length was clamped to the range 0 to MaxQueueLength
+	// Notes holds the line's notes, without Usual, after an update with WaitS or ClosedUntil. Other updates do not read
+	// the notes.
 	Notes *LineNotes `json:"notes,omitempty"`
 }
 
-// Apply computes what u makes of the queue now stored (nil: never reported), at the time of commit. It is the one place
-// where the rules stand: an absolute length older than the stored one, or any observation more than MaxClockSkew in the
-// future, is not applied; a delta always applies to the stored length and never moves the time of observation back.
-// The returned queue has the next Rev where it was applied. A wait has to be made a length before, and a ClosedUntil is no change of the queue.
+// Apply computes the result of u on the stored queue, which is nil if it was never reported. now is the time of the
+// commit. These rules are implemented only here:
+//   - An absolute length older than the stored one is not applied.
+//   - An observation more than MaxClockSkew in the future is not applied.
+//   - Any other delta applies to the stored length, and never moves the time of observation back.
+//
+// If u is applied, the returned queue has the next Rev. The caller must first convert a wait to a length, and must
+// handle ClosedUntil itself, since that does not change the queue.
 func (u QueueUpdate) Apply(now time.Time, stored *Queue) QueueResult {
 	now = now.UTC().Truncate(time.Millisecond)
 	var q Queue
@@ -84,7 +88,7 @@ func (u QueueUpdate) Apply(now time.Time, stored *Queue) QueueResult {
 	}
 	length := q.Length
 	if length == Withdrawn {
-		length = 0 // who counts goes on from an empty line, as where nothing was reported
+		length = 0 // a delta starts from an empty line, as if nothing had been reported
 	}
 	switch {
 	case u.Delta != nil:
@@ -124,7 +128,8 @@ func (u QueueUpdate) Validate() error {
 		f.add("length", "exactly one of length, delta, wait_s and closed_until is required, more are there")
 	case u.WaitS != nil && (*u.WaitS < 0 || *u.WaitS > MaxReportedWaitS):
 		f.add("wait_s", "%d is not between 0 and %d", *u.WaitS, MaxReportedWaitS)
-	case u.ClosedUntil != nil && (u.ClosedUntil.UTC().Year() < 1 || u.ClosedUntil.UTC().Year() > 2200): // JSON has no place for some of them
+	// JSON cannot encode some of these years.
+	case u.ClosedUntil != nil && (u.ClosedUntil.UTC().Year() < 1 || u.ClosedUntil.UTC().Year() > 2200):
 		f.add("closed_until", "the year %d is not between 1 and 2200", u.ClosedUntil.UTC().Year())
 	case u.ClosedUntil != nil && !u.ObservedAt.IsZero():
 		f.add("observed_at", "says when a line was seen; it has no place beside closed_until")
@@ -139,11 +144,12 @@ func (u QueueUpdate) Validate() error {
 	return f.err()
 }
 
-// Wait returns the expected seconds until somebody who joins a queue of length people now is served, and a high
-// estimate that nine of ten waits stay below, both rounded to whole seconds.
+// Wait returns the expected wait of somebody who joins a queue of length people now, and a high estimate. Nine of ten
+// waits stay below the high estimate. Both are rounded to whole seconds.
 //
-// Service times are taken as exponential with mean serviceS (0: DefaultServiceS), so the wait is Erlang distributed; its
-// 90 % quantile is the Wilson-Hilferty approximation (Proc. Natl. Acad. Sci. 17, 1931), within 1 % from 2 people on.
+// It assumes exponential service times with mean serviceS (0 means DefaultServiceS), so the wait is Erlang distributed.
+// The 90 % quantile uses the Wilson-Hilferty approximation (Proc. Natl. Acad. Sci. 17, 1931), which is within 1 % for 2
+// or more people.
 func Wait(length int, serviceS float64) (expected, high int) {
 	if length <= 0 {
 		return 0, 0

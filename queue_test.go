@@ -169,8 +169,8 @@ func TestWait(t *testing.T) {
 	}
 }
 
-// erlangCDF is the probability that n exponential services of mean 1 take at most x: one minus the chance that a Poisson
-// variable of mean x is less than n.
+// erlangCDF is the probability that n exponential services of mean 1 take at most x: one minus the chance that a
+// Poisson variable of mean x is less than n.
 func erlangCDF(n int, x float64) float64 {
 	term := math.Exp(-x)
 	less := 0.0
@@ -207,7 +207,7 @@ func TestWaitAgainstErlang(t *testing.T) {
 	}
 }
 
-// A longer queue never waits shorter, nor does a slower store.
+// The wait never shrinks when the queue gets longer or the store slower.
 func TestWaitGrows(t *testing.T) {
 	var lastExpected, lastHigh int
 	for n := range 2000 {
@@ -238,7 +238,7 @@ func TestUsualUpdateValidate(t *testing.T) {
 	}
 }
 
-// Notes come in any order, and twice.
+// Notes may arrive in any order, or twice.
 func TestLineNotesMerge(t *testing.T) {
 	at := func(s int64) time.Time { return time.Unix(s, 0).UTC() }
 	parts := []LineNotes{

@@ -22,7 +22,7 @@ type FieldError struct {
 	Detail string `json:"detail" doc:"What is wrong, and what would be right"`
 }
 
-// InvalidError reports every fault of one value at once; it never stands without a fault.
+// InvalidError reports every fault of one value at once. It always has at least one.
 type InvalidError struct{ Faults []FieldError }
 
 // Error joins the faults into one line.

@@ -15,7 +15,7 @@ import (
 	"unicode/utf8"
 )
 
-// StoreID names a store: 1 to 64 characters of A-Z, a-z, 0-9, '-', '_' and '.'. It is chosen by whoever owns the store.
+// StoreID names a store: 1 to 64 characters of A-Z, a-z, 0-9, '-', '_' and '.'. The store's owner chooses it.
 type StoreID string
 
 // ParseStoreID checks s and returns it as a StoreID. The error is an *InvalidError for the field "id".
@@ -53,7 +53,7 @@ type Address struct {
 	Country  string `json:"country,omitempty" maxLength:"400" doc:"ISO 3166 code or name"`
 }
 
-// Store is a place with a queue. Its JSON form is the one of the public API.
+// Store is a place with a queue. The public API uses its JSON form.
 type Store struct {
 	ID    StoreID `json:"id" doc:"Your id for the store: 1 to 64 letters, digits, '-', '_' or '.'"`
 	Name  string  `json:"name" doc:"The name that people see; at most 200 bytes"`
@@ -62,19 +62,19 @@ type Store struct {
 	Lat     float64  `json:"lat" doc:"Latitude in degrees, -90 to 90"`
 	Lng     float64  `json:"lng" doc:"Longitude in degrees, -180 to 180"`
 	Address *Address `json:"address,omitempty" doc:"The postal address"`
-	// Timezone is an IANA name such as "America/New_York"; empty where none was given, and then the place of the store tells.
+	// Timezone is an IANA name such as "America/New_York". If it is empty, the store's location determines the zone.
 	Timezone string `json:"timezone,omitempty" doc:"An IANA name such as America/New_York; by default that of the place"`
-	// TimezoneDerived says that Timezone was not given but is that of the place. Only answers have it; what comes back with it
-	// gives no time zone.
+	// TimezoneDerived says that Timezone was derived from the location. Only responses set it. If a client sends it
+	// back, Timezone is ignored.
 	TimezoneDerived bool `json:"timezone_derived,omitempty" doc:"timezone was not given: it is that of the place. Sent back like this, it stays so"`
-	// Hours is in OpenStreetMap's opening_hours form; see ParseHours for the part of it that is understood.
+	// Hours is in OpenStreetMap's opening_hours form. ParseHours lists the supported syntax.
 	Hours string   `json:"hours,omitempty" doc:"In OpenStreetMap's opening_hours syntax: Mo-Fr 08:00-18:00; PH off"`
 	Tags  []string `json:"tags,omitempty" doc:"Up to 32 labels to filter by, such as wifi"`
 	Phone string   `json:"phone,omitempty" doc:"The telephone number, in any form"`
 	// ServiceS is the mean number of seconds to serve one person; 0 where it is not given.
 	ServiceS float64 `json:"service_s,omitempty" doc:"Mean seconds to serve one person; by default learned, or 60"`
-	// ServiceLearned says that ServiceS was not given but is learned (Queue.LearnedS). Only answers have it; what comes back with it
-	// gives no service time.
+	// ServiceLearned says that ServiceS was learned (Queue.LearnedS). Only responses set it. If a client sends it back,
+	// ServiceS is ignored.
 	ServiceLearned bool `json:"service_learned,omitempty" doc:"service_s was not given: it is learned from the store's own reports. Sent back like this, it stays so"`
 }
 
@@ -90,9 +90,9 @@ const (
 	maxTimezoneSize = 64
 )
 
-// Normalize brings s into the one form in which it is stored and compared: text trimmed, an empty address dropped, tags
-// sorted and without repetitions, negative zero made zero, a learned service time and a derived time zone left out. Two stores
-// that mean the same are equal after it.
+// Normalize puts s into the canonical form for storing and comparing. It trims text, sorts and deduplicates tags, and
+// turns negative zero into zero. It drops an empty address, a learned service time and a derived time zone. Afterwards,
+// two stores that mean the same are equal.
 func (s *Store) Normalize() {
 	s.Lat, s.Lng, s.ServiceS = s.Lat+0, s.Lng+0, s.ServiceS+0 // -0 + 0 = +0
 	if s.ServiceLearned {
@@ -126,7 +126,7 @@ func (s *Store) Normalize() {
 	s.Tags = slices.Compact(tags)
 }
 
-// Validate reports every fault of s as one *InvalidError, or nil. It loads the time zone, so the zone database must be there.
+// Validate reports every fault of s as one *InvalidError, or nil. It needs the time zone database.
 func (s *Store) Validate() error {
 	var f faults
 	if d := storeIDFault(string(s.ID)); d != "" {
@@ -174,8 +174,8 @@ func (s *Store) Validate() error {
 	return f.err()
 }
 
-// CheckCoordinates reports what is wrong with a position whose parts the client called latField and lngField, as an
-// *InvalidError; it notices latitude and longitude that look swapped.
+// CheckCoordinates reports the faults of a position as an *InvalidError. latField and lngField are the client's names
+// for the two parts. It notices if latitude and longitude look swapped.
 func CheckCoordinates(latField string, lat float64, lngField string, lng float64) error {
 	var f faults
 	f.coordinates(latField, lat, lngField, lng)
@@ -209,8 +209,8 @@ func (f *faults) text(field, s string, maxBytes int) {
 	}
 }
 
-// LoadTimezone returns the location of an IANA time zone name. Unlike time.LoadLocation it refuses "" and "Local", and the
-// files that lie beside the zones on some machines only.
+// LoadTimezone returns the location of an IANA time zone name. Unlike time.LoadLocation it refuses "", "Local", and the
+// extra files that only some machines have in their zone database.
 func LoadTimezone(name string) (*time.Location, error) {
 	machine := name == "" || name == "Local" || name == "localtime" || name == "posixrules" || name == "Factory" ||
 		strings.HasPrefix(name, "posix/") || strings.HasPrefix(name, "right/")
@@ -228,8 +228,8 @@ func LoadTimezone(name string) (*time.Location, error) {
 	return loc, nil
 }
 
-// zones remembers the zones loaded so far, by name: reading one from its file costs more than all else that is checked of
-// a store. There are some 600, so it is bounded.
+// zones caches loaded time zones by name, because reading one costs more than all other checks of a store. Only about
+// 600 zones exist, so the cache is bounded.
 var zones sync.Map
 
 // Equal tells whether two normalised stores are the same in every field.
@@ -237,16 +237,14 @@ func (s *Store) Equal(o *Store) bool {
 	a, b := *s, *o
 	addressEqual := a.Address == b.Address || a.Address != nil && b.Address != nil && *a.Address == *b.Address
 	tagsEqual := slices.Equal(a.Tags, b.Tags)
-	return addressEqual && tagsEqual && a.ID == b.ID && a.Name == b.Name && a.Brand == b.Brand && a.Lat == b.Lat &&
-		a.Lng == b.Lng &&
-		a.Timezone == b.Timezone && a.TimezoneDerived == b.TimezoneDerived && a.Hours == b.Hours &&
-		a.Phone == b.Phone &&
-		a.ServiceS == b.ServiceS && a.ServiceLearned == b.ServiceLearned
+	return addressEqual && tagsEqual && a.ID == b.ID && a.Name == b.Name && a.Brand == b.Brand &&
+		a.Lat == b.Lat && a.Lng == b.Lng && a.Timezone == b.Timezone && a.TimezoneDerived == b.TimezoneDerived &&
+		a.Hours == b.Hours && a.Phone == b.Phone && a.ServiceS == b.ServiceS && a.ServiceLearned == b.ServiceLearned
 }
 
-// DecodeStore reads one store from its JSON form, refusing unknown fields and anything after the object, and normalises
-// it. What answers say of the moment (open, opens_at, closes_at) is passed over, so that an answer can be sent back. It does
-// not validate. The error is an *InvalidError or a syntax error fit to be shown to the client.
+// DecodeStore reads one store from JSON and normalises it, but does not validate it. It refuses unknown fields and
+// anything after the object. It ignores open, opens_at and closes_at, so that a client can send a response back. The
+// error is an *InvalidError or a syntax error, and can be shown to the client.
 func DecodeStore(data []byte) (Store, error) {
 	var s Store
 	if !utf8.Valid(data) {
@@ -259,7 +257,7 @@ func DecodeStore(data []byte) (Store, error) {
 	return s, nil
 }
 
-// decodeStrict unmarshals one JSON value and nothing else; lat and lng must be there, for zero is a place.
+// decodeStrict unmarshals exactly one JSON value. It requires lat and lng, because zero is a valid coordinate.
 func decodeStrict(data []byte, s *Store) error {
 	type plain Store
 	shadow := struct {

@@ -13,7 +13,8 @@ import (
 // contractStore is the example of the public API's contract.
 const contractStore = `{"id":"1001-100019","name":"Rockefeller Center","brand":"Starbucks","lat":40.7587,"lng":-73.9787,
  "address":{"street":"…","city":"New York","state":"NY","postcode":"10111","country":"US"},
- "timezone":"America/New_York","hours":"Mo-Fr 06:00-21:00; Sa-Su 07:00-20:00","tags":["wifi"],"phone":"…","service_s":45}`
+ "timezone":"America/New_York","hours":"Mo-Fr 06:00-21:00; Sa-Su 07:00-20:00","tags":["wifi"],
+ "phone":"…","service_s":45}`
 
 func rockefeller() Store {
 	return Store{
@@ -24,7 +25,8 @@ func rockefeller() Store {
 	}
 }
 
-// checkFaults compares the fields of an *InvalidError, in order, and looks for the details in its text. No want: no error.
+// checkFaults compares the fields of an *InvalidError, in order, and looks for the details in its text. With no fields
+// it expects no error.
 func checkFaults(t *testing.T, err error, fields []string, details ...string) {
 	t.Helper()
 	if len(fields) == 0 {
@@ -339,7 +341,7 @@ func TestDecodeStoreAccepts(t *testing.T) {
 	}
 }
 
-// What decodes and validates survives encoding and decoding, and is not changed by normalising it again.
+// A valid decoded store survives a JSON round trip, and normalising it again does not change it.
 func FuzzDecodeStore(f *testing.F) {
 	for _, s := range []string{
 		contractStore, `{"id":"a","name":"A","lat":0,"lng":0}`,
