@@ -2,21 +2,21 @@ package geo
 
 import "math"
 
-// ball is a solid ball in space that holds the unit vectors of all points of a subtree: every one is at most r, in a
-// straight line, from c. The centre need not be on the sphere. Bounding what is really there, rather than
-// cells, needs no trigonometry and holds at the poles, the antimeridian and the pentagons.
+// ball is a solid ball that contains the unit vectors of all points of a subtree. Each is at most r from c, in a
+// straight line. The centre need not be on the sphere. Bounding the points instead of their cells needs no
+// trigonometry, and it works at the poles, the antimeridian and the pentagons.
 type ball struct {
 	c vec
 	r float64
 }
 
-// roundOff is more than the error of any length computed here, and 25 nm on the Earth. Each radius is greater by it, so
-// that bounds stay bounds in floating point.
+// roundOff exceeds the rounding error of any length computed here. It is 25 nm on the Earth. It is added to each
+// radius, so that bounds stay valid in floating point.
 const roundOff = 4e-15
 
 func middle(lo, hi vec) vec { return vec{(lo.x + hi.x) / 2, (lo.y + hi.y) / 2, (lo.z + hi.z) / 2} }
 
-// ballOf is the ball around the middle of the points' box.
+// ballOf returns a ball around the points, centred in their bounding box.
 func ballOf(spots []spot) ball {
 	lo, hi := spots[0].at, spots[0].at
 	for i := range spots {
@@ -31,7 +31,7 @@ func ballOf(spots []spot) ball {
 	return ball{c, math.Sqrt(r2) + roundOff}
 }
 
-// with is the ball grown, if it must be, to hold p.
+// with returns the ball, grown if necessary to contain p.
 func (b ball) with(p vec) ball {
 	b.r = max(b.r, math.Sqrt(b.c.chord2(p))+roundOff)
 	return b

@@ -14,7 +14,7 @@ const FinestRes = 15
 const baseCells = 122
 
 // An H3 index holds, from the top: four bits of mode, three reserved, four of resolution, seven of base cell, and a
-// three-bit digit for each resolution 1 to 15, of which those beyond its own resolution are 7.
+// three-bit digit for each resolution 1 to 15. Digits beyond the cell's own resolution are 7.
 const (
 	cellResShift  = 52
 	cellBaseShift = 45
@@ -26,8 +26,8 @@ const (
 // hierarchy orders cells, it does not bound points.
 type Cell uint64
 
-// CellAt is the cell of the resolution, 0 to FinestRes, that the point is in; zero if either is out of range. It costs
-// about a microsecond.
+// CellAt returns the cell that contains p at resolution res, 0 to FinestRes. It returns zero if either is out of range.
+// It costs about a microsecond.
 func CellAt(p Point, res int) Cell {
 	if !p.Valid() {
 		return 0
@@ -60,7 +60,7 @@ func (c Cell) base() int { return int(c >> cellBaseShift & 127) }
 // digits are the child numbers of resolutions 1 to 15, three bits each, the coarsest on top.
 func (c Cell) digits() uint64 { return uint64(c) & (1<<cellBaseShift - 1) }
 
-// Centre is the middle of the cell; of an invalid cell, NaN.
+// Centre returns the middle of the cell, or NaN for an invalid cell.
 func (c Cell) Centre() Point {
 	p, err := h3.CellToLatLng(h3.Cell(c))
 	if err != nil || !c.Valid() {
@@ -69,8 +69,8 @@ func (c Cell) Centre() Point {
 	return Point{p.Lat, p.Lng}
 }
 
-// Boundary returns the corners of the cell, five or six and more where it lies across an edge of the icosahedron, anticlockwise;
-// nil of an invalid cell.
+// Boundary returns the corners of the cell, anticlockwise, or nil for an invalid cell. A cell has five or six corners,
+// and more if it crosses an edge of the icosahedron.
 func (c Cell) Boundary() []Point {
 	corners, err := h3.CellToBoundary(h3.Cell(c))
 	if err != nil || !c.Valid() {
@@ -83,7 +83,7 @@ func (c Cell) Boundary() []Point {
 	return out
 }
 
-// baseCell is the cell of resolution 0 with the number.
+// baseCell returns cell number n of resolution 0.
 func baseCell(n int) Cell {
 	const mode = 1 << 59 // a cell, not an edge or a vertex
 	return Cell(mode | uint64(n)<<cellBaseShift | (1<<cellBaseShift - 1))

@@ -1,18 +1,18 @@
 package geo
 
-// step is what a search looks at next: the nearest subtree or the nearest point that a run still holds. It has no pointers,
-// so that moving it about costs little.
+// step is what a search visits next: the nearest remaining subtree or point of a run. It has no pointers, so it is
+// cheap to move.
 type step struct {
-	mark Mark   // of a point; of a subtree at most that of any point in it
+	mark Mark   // a point's mark, or a lower bound for the marks in a subtree
 	run  uint32 // the run that it was taken from, with isPoint
-	ref  uint32 // of a point; or the subtree's place among its siblings
+	ref  uint32 // a point's ref, or a subtree's index among its siblings
 }
 
-// isPoint in a step's run tells a point from a subtree.
+// isPoint is set in step.run if the step is a point and not a subtree.
 const isPoint = 1 << 31
 
-// run is what is within the bounds, of a node that was looked into, and not yet taken: points of a leaf, or kids of an
-// inner node.
+// run holds the entries of a visited node that are within the bounds and not yet taken. They are the points of a leaf,
+// or the kids of an inner node.
 type run struct {
 	inner *inner // nil for a leaf
 	left  int
@@ -20,17 +20,17 @@ type run struct {
 	refs  [leafMax]uint32 // as in a step
 }
 
-// frontier is the heap of a search's next steps: by mark, subtrees before points (they may hold a point with the same mark
-// and a smaller id), and points by id. Of each run only the first is in the heap: most searches end long before
-// they come to the others.
+// frontier is the heap of a search's next steps, ordered by mark. On a tie, points are ordered by id. Subtrees come
+// before them, because a subtree may hold a point with the same mark and a smaller id. Only the first step of each run
+// is in the heap, because most searches end long before they need the others.
 type frontier struct {
 	less  func(a, b Ref) bool
 	steps []step
 	runs  []run
-	free  []uint32 // runs to be used again
+	free  []uint32 // runs to reuse
 }
 
-// newRun is the place of an empty run for a node.
+// newRun returns an empty run for a node, and its index.
 func (f *frontier) newRun(n *inner) (uint32, *run) {
 	var at uint32
 	if last := len(f.free) - 1; last >= 0 {
@@ -76,7 +76,7 @@ func (f *frontier) take(at uint32) (step, bool) {
 	return s, true
 }
 
-// next is the first step of all, where a run has none in the heap.
+// next returns the first step overall. at is the run that currently has no step in the heap.
 func (f *frontier) next(at uint32) (step, bool) {
 	if s, more := f.take(at); more {
 		return f.exchange(s), true
@@ -88,7 +88,7 @@ func (f *frontier) before(a, b *step) bool {
 	return a.mark < b.mark || a.mark == b.mark && f.tied(a, b)
 }
 
-// tied is before for equal marks. It stands apart to let before be inlined.
+// tied breaks ties between equal marks. It is a separate function so that before can be inlined.
 //
 //go:noinline
 func (f *frontier) tied(a, b *step) bool {
@@ -136,7 +136,7 @@ func (f *frontier) exchange(s step) step {
 	return top
 }
 
-// sink puts s in the place of the first step and then where it belongs.
+// sink replaces the first step with s and restores the heap order.
 func (f *frontier) sink(s step) {
 	steps := f.steps
 	i := 0
@@ -160,7 +160,7 @@ func (f *frontier) sink(s step) {
 // maxRuns is the most runs for which a frontier keeps room between searches.
 const maxRuns = 1 << 11
 
-// drop forgets everything, so that no former tree is kept alive.
+// drop clears the frontier, so that it keeps no old tree alive.
 func (f *frontier) drop() {
 	if cap(f.runs) > maxRuns {
 		*f = frontier{less: f.less}

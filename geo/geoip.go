@@ -14,16 +14,16 @@ import (
 )
 
 const (
-	// geoIPPoll is how often the file is looked at for a new version.
+	// geoIPPoll is how often the file is checked for a new version.
 	geoIPPoll = 5 * time.Second
-	// GeoIPOld is from what age on a database is told to be old.
+	// GeoIPOld is the age at which a database is reported as old.
 	GeoIPOld = 90 * 24 * time.Hour
-	// maxGeoIPBytes bounds the file, which is kept in memory: mapping it would crash the node when it is cut short in place.
+	// maxGeoIPBytes bounds the file, which is read into memory. With mmap, truncating the file would crash the node.
 	maxGeoIPBytes = 1 << 30
 )
 
-// GeoIP finds where addresses are, in a file in MaxMind's format. When the file is replaced, the new one is used once it
-// has proved to be whole; one that is broken, or older than what is in use, changes nothing but Problem.
+// GeoIP locates IP addresses with a file in MaxMind's format. When the file is replaced, GeoIP verifies the new one and
+// then uses it. It ignores a file that is broken or older than the current one, and Problem reports that.
 type GeoIP struct {
 	path    string
 	log     *slog.Logger
@@ -82,11 +82,14 @@ func readGeoIP(path string) (*geoIPFile, error) {
 	if err != nil {
 		return nil, fmt.Errorf("GeoIP database %s: %w", path, err)
 	}
-	return &geoIPFile{reader: r, stamp: geoIPStamp{info.Size(), info.ModTime()},
-		built: time.Unix(int64(r.Metadata.BuildEpoch), 0)}, nil
+	return &geoIPFile{
+		reader: r,
+		stamp:  geoIPStamp{info.Size(), info.ModTime()},
+		built:  time.Unix(int64(r.Metadata.BuildEpoch), 0),
+	}, nil
 }
 
-// Find returns where the address is. ok is false where that is not known. It may be called at any time.
+// Find returns the location of addr. ok is false if it is unknown. Find is safe for concurrent use.
 func (g *GeoIP) Find(addr netip.Addr) (p Point, ok bool) {
 	var lat, lng *float64
 	result := g.current.Load().reader.Lookup(addr.Unmap())
@@ -101,7 +104,7 @@ func (g *GeoIP) Find(addr netip.Addr) (p Point, ok bool) {
 // Built is when the database in use was made.
 func (g *GeoIP) Built() time.Time { return g.current.Load().built }
 
-// Problem says what is wrong with the file as it lies there now, or that the one in use is old; empty: nothing.
+// Problem says what is wrong with the file on disk, or that the database in use is old. It is empty if all is well.
 func (g *GeoIP) Problem() string {
 	if p := g.problem.Load(); p != nil && *p != "" {
 		return *p
@@ -129,7 +132,7 @@ func (g *GeoIP) Run(ctx context.Context) error {
 
 var errOlder = errors.New("it was built before the one in use")
 
-// look takes a new version over if it is a good one, and returns the stamp that was looked at.
+// look loads a new version if it is valid, and returns the stamp of the file that it checked.
 func (g *GeoIP) look(seen geoIPStamp) geoIPStamp {
 	info, err := os.Stat(g.path)
 	if err != nil {
@@ -153,7 +156,7 @@ func (g *GeoIP) look(seen geoIPStamp) geoIPStamp {
 	return stamp
 }
 
-// blame tells of a fault once.
+// blame reports a fault once.
 func (g *GeoIP) blame(err error) {
 	text := err.Error() + "; the one read before stays in use"
 	if last := g.problem.Load(); last != nil && *last == text {

@@ -11,16 +11,16 @@ import (
 // ErrPoint says that a Point is not on the Earth: NaN or out of range.
 var ErrPoint = errors.New("no point on the Earth")
 
-// Ref is the owner's number for a point. The index keeps a few bytes for each ref from 0 to the greatest one used, so
-// refs should be dense, and those of deleted points used again. A search that began before a ref was given to another
-// thing may still yield it for the former one.
+// Ref is the owner's number for a point. The index keeps a few bytes for each ref from 0 to the greatest one used. So
+// refs should be dense, and refs of deleted points should be reused. A search that began before a ref was reused may
+// still yield it for the old point.
 type Ref uint32
 
 // Index finds the points nearest to any point on Earth.
 //
-// It is a tree along the H3 hierarchy that is never changed once readers can see it: a writer copies the path that it
-// changes and publishes a new root. So a search takes no lock, waits for nobody, and reads one consistent state; the
-// garbage collector frees what no search reads any more. All methods may be called at the same time.
+// It is a copy-on-write tree that follows the H3 hierarchy. A writer copies the path that it changes and publishes a
+// new root, and published nodes never change. So a search takes no lock, never waits, and reads one consistent state.
+// The garbage collector frees old states. All methods are safe for concurrent use.
 type Index struct {
 	less  func(a, b Ref) bool
 	grid  *grid
@@ -28,7 +28,7 @@ type Index struct {
 	queue sync.Pool // of *frontier
 
 	mu    sync.Mutex // held while a transaction runs; guards what follows
-	paths []path     // by ref: where its point is in the tree; zero for nowhere
+	paths []path     // by ref: where its point is in the tree; zero if it has none
 	gen   uint64     // the last transaction's number
 	undo  []formerly // what the running transaction changed in paths
 	keys  []key      // scratch
@@ -42,8 +42,8 @@ type tree struct {
 	slots  int // capacity of paths
 }
 
-// New makes an empty index. less is the order of the refs' ids, used where points are at exactly the same distance. It
-// is called by searches, many at a time, also for refs that were deleted after the search began.
+// New makes an empty index. less orders refs by their ids, to break exact ties in distance. Searches call it
+// concurrently, also for refs that were deleted after the search began.
 func New(less func(a, b Ref) bool) *Index {
 	x := &Index{less: less, grid: newGrid()}
 	x.queue.New = func() any { return &frontier{less: less} }
@@ -54,15 +54,15 @@ func New(less func(a, b Ref) bool) *Index {
 // Len is the number of points.
 func (x *Index) Len() int { return x.tree.Load().points }
 
-// MemoryBytes is about how much memory the index holds, without states that only running searches still read.
+// MemoryBytes estimates the memory that the index holds. It excludes old states that running searches still read.
 func (x *Index) MemoryBytes() int {
 	t := x.tree.Load()
 	nodes := t.points*int(unsafe.Sizeof(spot{})) + t.inners*int(unsafe.Sizeof(inner{}))
 	return nodes*33/32 + t.slots*int(unsafe.Sizeof(path(0))) // allocations are rounded up
 }
 
-// Update runs fn and then shows everything it put and deleted to new searches at once. If fn returns an error or
-// panics, nothing of it happens. Updates run one at a time; fn must not call Update or Build, and must not keep tx.
+// Update runs fn and then publishes its changes atomically to new searches. If fn returns an error or panics, nothing
+// changes. Updates run one at a time. fn must not call Update or Build, and must not keep tx.
 func (x *Index) Update(fn func(tx *Tx) error) error {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -83,7 +83,7 @@ type Tx struct {
 	committed bool
 }
 
-// formerly is a path before the transaction.
+// formerly is an undo record: a ref's path before the transaction.
 type formerly struct {
 	ref  Ref
 	path path
@@ -144,7 +144,7 @@ func (tx *Tx) commit() {
 	tx.committed = true
 }
 
-// end undoes what is not committed. The nodes that were made are seen by nobody.
+// end rolls back uncommitted changes. No reader has seen the nodes that they created.
 func (tx *Tx) end() {
 	x := tx.x
 	if !tx.committed {

@@ -14,7 +14,7 @@ import (
 	"time"
 )
 
-// benchSizes are the numbers of stores. Ten million take 2 GB while they are built, so they must be asked for.
+// benchSizes returns the numbers of stores. Ten million take 2 GB to build, so that size is opt-in.
 func benchSizes() []int {
 	sizes := []int{25_000, 1_000_000}
 	if os.Getenv("SHORTLINE_BENCH_10M") == "1" {
@@ -30,7 +30,7 @@ func sizeName(n int) string {
 	return fmt.Sprintf("stores=%dk", n/1000)
 }
 
-// towns invents n stores as real ones lie: gaussian around some thousand towns, of which few are large.
+// towns invents n stores with a realistic distribution: Gaussian around a few thousand towns, few of them large.
 func towns(n int) []Point {
 	rng := rand.New(rand.NewPCG(1, uint64(n)))
 	type town struct {
@@ -119,8 +119,8 @@ func benchWorlds(b *testing.B, run func(b *testing.B, points []Point)) {
 	}
 }
 
-// BenchmarkNearby finds the nearest five, from other points each time, so that caches are as cold as in a busy server.
-// The median is over single searches and has the cost of reading the clock in it, as has the mean.
+// BenchmarkNearby finds the nearest five. It varies the query point, so that caches are as cold as in a busy server.
+// The median is over single searches. Both median and mean include the cost of reading the clock.
 func BenchmarkNearby(b *testing.B) {
 	benchWorlds(b, func(b *testing.B, points []Point) {
 		x := built(b, points)
@@ -200,8 +200,8 @@ func moveOne(x *Index, points []Point, rng *rand.Rand) {
 	_ = x.Update(func(tx *Tx) error { return tx.Put(ref, p) })
 }
 
-// BenchmarkReadWhileUpdating reads on all processors in turns with and without 2,000 updates a second, one transaction
-// each, and reports how much of their speed the readers keep.
+// BenchmarkReadWhileUpdating reads on all processors, alternately with and without 2,000 updates a second. Each update
+// is one transaction. It reports how much of their speed the readers keep.
 func BenchmarkReadWhileUpdating(b *testing.B) {
 	const perSecond, turn, turns = 2000, 500 * time.Millisecond, 8
 	points := towns(1_000_000)
@@ -232,8 +232,7 @@ func BenchmarkReadWhileUpdating(b *testing.B) {
 	b.ReportMetric(0, "ns/op")
 }
 
-// readFor reads with all processors for a while. write is called about every half millisecond for as long as it says
-// that it has more to do.
+// readFor reads on all processors for d. About every half millisecond it calls write until that returns false.
 func readFor(x *Index, qs []Point, d time.Duration, write func(time.Duration, int) bool) (reads, moved int) {
 	var total atomic.Int64
 	var stop atomic.Bool

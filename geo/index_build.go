@@ -12,10 +12,12 @@ import (
 	"github.com/shortline/shortline/internal/memory"
 )
 
-// Build replaces all points by those given, at once for new searches; it is much quicker than an Update of as many. A
-// point that is not on the Earth (ErrPoint) or a ref given twice is an error and leaves everything as it was. An Update
-// meanwhile waits for nothing, and is lost if it ends before Build does. The points lie in one piece of memory, 32 bytes
-// each, which is given back only when all of it has been deleted or moved, or with the next Build.
+// Build atomically replaces all points. It is much faster than an Update of the same size. An invalid point (ErrPoint)
+// or a duplicate ref is an error and changes nothing. A concurrent Update does not wait, and is lost if it ends before
+// Build does.
+//
+// The points share one allocation, at 32 bytes each. It is freed only when all of them have been deleted or moved, or
+// by the next Build.
 func (x *Index) Build(points iter.Seq2[Ref, Point]) error {
 	var raw []rawPoint
 	slots := 0
@@ -59,7 +61,7 @@ type rawPoint struct {
 	ref Ref
 }
 
-// sortable is a key and where its point came in.
+// sortable is a key with its point's position in the input.
 type sortable struct {
 	path path
 	ref  Ref
@@ -96,10 +98,10 @@ func inParallel(n int, do func(from, to int)) {
 	wg.Wait()
 }
 
-// growApart is how many points a subtree must have to be built beside its siblings.
+// growApart is how many points a subtree needs to be built in parallel with its siblings.
 const growApart = 1 << 15
 
-// grow makes the subtree of one or more points, sorted by key and unique. The spots are its own from now on.
+// grow builds the subtree of one or more points, which must be unique and sorted by key. It takes ownership of spots.
 func (x *Index) grow(keys []key, spots []spot, gen uint64) subtree {
 	if len(keys) <= leafMax {
 		return x.leafOf(spots)
@@ -124,12 +126,12 @@ func (x *Index) grow(keys []key, spots []spot, gen uint64) subtree {
 	return subtree{whole, innerBranch(n)}
 }
 
-// leafOf is the leaf of some points, which are its own from now on.
+// leafOf returns a leaf with the given points. It takes ownership of spots.
 func (x *Index) leafOf(spots []spot) subtree {
 	return subtree{ballOf(spots), leaf(spots)}
 }
 
-// endOf is where the run of keys that have the digit at the level, from the given place on, ends.
+// endOf returns the end of the run of keys that starts at from and has the given digit at the level.
 func endOf(keys []key, from, digit, level int) int {
 	n, _ := slices.BinarySearchFunc(keys[from:], digit, func(k key, digit int) int {
 		if k.digit(level) <= digit {

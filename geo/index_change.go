@@ -2,7 +2,7 @@ package geo
 
 import "slices"
 
-// find is the vector of a point that is in the tree.
+// find returns the vector of a point, which must be in the tree.
 func (tx *Tx) find(k key) vec {
 	b := tx.root.branch
 	for n := b.inner(); n != nil; n = b.inner() {
@@ -11,15 +11,15 @@ func (tx *Tx) find(k key) vec {
 	return b.spots()[b.find(k.ref)].at
 }
 
-// find is the place of a ref that is in the leaf.
+// find returns the index of a ref, which must be in the leaf.
 func (b branch) find(ref Ref) int {
 	return slices.IndexFunc(b.spots(), func(s spot) bool { return s.ref == ref })
 }
 
-// put is the subtree with one more point.
+// put returns the subtree with one more point.
 //
-// A leaf's ball is computed anew with each change. An inner node's only grows, to at most what its H3 cell spans, and
-// goes with the node when that merges; computing it anew now and then was tried and saved a few percent at most.
+// A leaf's ball is recomputed on each change. An inner node's ball only grows, at most to the span of its H3 cell, and
+// is dropped when the node merges. Recomputing it periodically would save a few percent at most.
 func (tx *Tx) put(t subtree, k key, at vec) subtree {
 	n := t.inner()
 	switch {
@@ -40,7 +40,7 @@ func (tx *Tx) put(t subtree, k key, at vec) subtree {
 		n.insert(digit, tx.x.leafOf([]spot{{at, k.ref}}))
 	} else if kid := tx.put(n.kid(i), k, at); kid.inner() == nil {
 		n.set(i, kid)
-	} else { // the ball of all but the new point is there
+	} else { // the kid's ball already holds all points but the new one
 		n.setBranch(i, kid.branch)
 		n.hold(i, at)
 	}
@@ -48,7 +48,7 @@ func (tx *Tx) put(t subtree, k key, at vec) subtree {
 	return subtree{t.with(at), innerBranch(n)}
 }
 
-// split is the subtree of a full leaf and one more point.
+// split builds a subtree from a full leaf and one more point.
 func (tx *Tx) split(t subtree, k key, at vec) subtree {
 	keys, spots := append(tx.x.keys[:0], k),
 		append(append(make([]spot, 0, t.points()+1), spot{at, k.ref}), t.spots()...)
@@ -68,7 +68,7 @@ func (tx *Tx) split(t subtree, k key, at vec) subtree {
 	return grown
 }
 
-// fork puts a node above t, at a level that t's keys all pass the same way and k another.
+// fork adds a node above t, at a level where all of t's keys share a digit and k has a different one.
 func (tx *Tx) fork(t subtree, level int, k key, at vec) subtree {
 	old := t.inner()
 	whole := t.with(at)
@@ -79,7 +79,7 @@ func (tx *Tx) fork(t subtree, level int, k key, at vec) subtree {
 	return subtree{whole, innerBranch(n)}
 }
 
-// take is the subtree without a point that is in it.
+// take returns the subtree without the point k, which must be in it.
 func (tx *Tx) take(t subtree, k key) subtree {
 	n := t.inner()
 	if n == nil {
@@ -117,7 +117,7 @@ func (tx *Tx) take(t subtree, k key) subtree {
 	return subtree{t.ball, innerBranch(n)}
 }
 
-// own is the node itself if this transaction made it, else a copy that it may change.
+// own returns n if this transaction created it, and otherwise a copy that the transaction may change.
 func (tx *Tx) own(n *inner) *inner {
 	if n.gen == tx.x.gen {
 		return n

@@ -65,10 +65,10 @@ func TestLiving(t *testing.T) {
 	}
 }
 
-// errChanged is a transaction's change of mind.
+// errChanged aborts a transaction.
 var errChanged = errors.New("changed my mind")
 
-// changeBoth does one transaction on both, which sometimes fails and then must not show.
+// changeBoth applies one transaction to the index and the world. Some transactions fail, and must leave no trace.
 func changeBoth(x *Index, w world, rng *rand.Rand, places []Point, putShare int) error {
 	before := maps.Clone(w)
 	size := 1
@@ -130,7 +130,7 @@ func TestUpdatePanics(t *testing.T) {
 	}
 }
 
-// TestSameTransactionAppliesInOrder sees that a transaction reads its own writes.
+// TestSameTransactionAppliesInOrder checks that a transaction reads its own writes.
 func TestSameTransactionAppliesInOrder(t *testing.T) {
 	x := New(byID)
 	a, b := Point{1, 1}, Point{2, 2}
@@ -146,8 +146,8 @@ func TestSameTransactionAppliesInOrder(t *testing.T) {
 	}
 }
 
-// TestReadersSeeWholeStates has refs swap places in pairs, two in one transaction, while readers list all: each list must
-// hold every ref once, and exactly the same distances.
+// TestReadersSeeWholeStates swaps the places of two refs in each transaction, while readers list all points. Each list
+// must hold every ref once, and exactly the same distances.
 func TestReadersSeeWholeStates(t *testing.T) {
 	rng := rand.New(rand.NewPCG(14, 14))
 	places := hardPoints(rng, 1500)
@@ -235,7 +235,7 @@ func TestSearchKeepsItsState(t *testing.T) {
 	}
 }
 
-// page is the next n after the last hit of the page before.
+// page returns the n hits after the last hit of the previous page.
 func page(x *Index, q Point, within Metres, last *Hit, n int) []Hit {
 	s := Search{Within: within}
 	if last != nil {
@@ -279,8 +279,8 @@ func TestPagesAreOneList(t *testing.T) {
 	}
 }
 
-// TestPagesWhileChanging lets half of the refs come, move and go between pages, most of all those at the pages' ends. The
-// other half must come exactly once and in order.
+// TestPagesWhileChanging inserts, moves and deletes half of the refs between pages, especially those at the end of a
+// page. The other half must appear exactly once and in order.
 func TestPagesWhileChanging(t *testing.T) {
 	rng := rand.New(rand.NewPCG(16, 16))
 	for range scaled(60) {
@@ -365,8 +365,8 @@ func effort(x *Index, q Point, k int) int {
 	return count(x.tree.Load().root.branch)
 }
 
-// TestMovingKeepsSearchesCheap moves every point many times and compares what searches must look at, and the memory,
-// with an index built anew.
+// TestMovingKeepsSearchesCheap moves every point many times. Then it compares search effort and memory with those of a
+// freshly built index.
 func TestMovingKeepsSearchesCheap(t *testing.T) {
 	for _, c := range []struct {
 		name   string
@@ -435,7 +435,7 @@ func villages(n int) (points []Point) {
 	return points
 }
 
-// TestDeepPagesSkip sees that a page far down does not look at what comes before it.
+// TestDeepPagesSkip checks that a deep page does not visit the points of earlier pages.
 func TestDeepPagesSkip(t *testing.T) {
 	points := towns(50_000)
 	x := built(t, points)
@@ -473,7 +473,7 @@ func FuzzNearby(f *testing.F) {
 		var last Point
 		for n := 0; len(data) >= 5 && n < 500; n++ {
 			op := data[0]
-			// A coarse grid, so that many coincide, and its ends are the poles and the antimeridian.
+			// The grid is coarse, so that many points coincide. Its ends are the poles and the antimeridian.
 			lat, lng := int16(binary.LittleEndian.Uint16(data[1:])), int16(binary.LittleEndian.Uint16(data[3:]))
 			last = Point{float64(max(lat, -32767)) * 90 / 32767, float64(max(lng, -32767)) * 180 / 32767}
 			data = data[5:]

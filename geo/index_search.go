@@ -6,20 +6,19 @@ import (
 	"github.com/shortline/shortline/internal/memory"
 )
 
-// Mark is a place in the order of distance from one point, exact to the last bit: of two hits of one search point the
-// farther one has the greater Mark. It depends on nothing but the two points, so it may be kept in a cursor, but
-// computers of different architectures may differ in its last bits.
+// Mark orders the hits of one search point by distance, exact to the last bit: the farther hit has the greater Mark. It
+// depends only on the two points, so a cursor may store it. Its last bits may differ between CPU architectures.
 type Mark uint64
 
-// Search bounds a Nearby. The zero Search is the whole Earth from its nearest point on.
+// Search bounds a call of Nearby. The zero Search covers the whole Earth, starting with the nearest point.
 type Search struct {
 	// Within is the greatest distance, inclusive. Zero stands for the whole Earth.
 	Within Metres
-	// From leaves out what is nearer than the mark. To go on after a page, give the mark of its last hit, and Passed.
+	// From skips points nearer than this mark. To continue after a page, set it to the last hit's mark, and set Passed.
 	From Mark
-	// Passed, if set, is asked about points exactly at From, and leaves out those for which it says true. To go on
-	// after a page it tells whether the ref's id is not greater than that of the page's last hit: then each point that
-	// stays where it is comes exactly once, though others, the last hit itself among them, come, move and go.
+	// Passed, if set, is called for points exactly at From. If it returns true, the point is skipped. To continue after
+	// a page, return whether the ref's id is at most the id of the page's last hit. Then each unchanged point appears
+	// exactly once, even if other points (including that last hit) are inserted, moved or deleted.
 	Passed func(Ref) bool
 }
 
@@ -30,13 +29,13 @@ type Hit struct {
 	Mark     Mark
 }
 
-// searchSlack is added to the bound on distance while looking; the exact test is on the distance of each hit.
+// searchSlack is added to the distance bound during traversal. Each hit's distance is then tested exactly.
 const searchSlack Metres = 0.001
 
-// Nearby calls yield with the points around q in order of great-circle distance, ties by the owner's order of ids, until
-// yield returns false. It sees what was published before the call, and nothing published later. It finds nothing if q
-// is not Valid or Within is negative or NaN. It takes no lock and, once warm, allocates nothing; yield may take its time
-// and may call any method.
+// Nearby calls yield with the points around q until yield returns false. They come in order of great-circle distance,
+// then in the owner's order of ids. Nearby sees what was published before the call, and nothing published later. It
+// finds nothing if q is not Valid, or if Within is negative or NaN. It takes no lock and, once warm, allocates nothing.
+// yield may be slow and may call any method.
 //
 //	five := make([]geo.Hit, 0, 5)
 //	index.Nearby(q, geo.Search{Within: 5000}, func(h geo.Hit) bool {
@@ -82,7 +81,7 @@ func markOf(k sepKey) Mark { return Mark(math.Float64bits(float64(k))) }
 
 func (m Mark) key() sepKey { return sepKey(math.Float64frombits(uint64(m))) }
 
-// look is what a search wants.
+// look holds the parameters of one search.
 type look struct {
 	q           vec
 	limit, from Mark
@@ -90,7 +89,7 @@ type look struct {
 	distant     bool // whether the limit is beyond a quarter of the circumference
 }
 
-// into looks into a node and returns the search's next step.
+// into visits a node and returns the search's next step.
 func (l *look) into(f *frontier, b branch) (step, bool) {
 	n := b.inner()
 	at, r := f.newRun(n)
@@ -105,13 +104,14 @@ func (l *look) into(f *frontier, b branch) (step, bool) {
 	return f.next(at)
 }
 
-// Which kids and points are within the bounds is hard to foresee for a processor, and a wrong guess costs it more than all
-// the rest, so there is no branch in the loops below: each one is written after those kept so far, and counts if it is kept.
+// The loops below do not branch on the limit. The CPU predicts that test badly, and a misprediction costs more than all
+// the rest. So each kid or point is written after those kept so far, and the count advances only if it is kept.
 
 // kept is 1 if the mark is at most the limit, else 0.
 func kept(mark, limit Mark) int { return int(^uint64(limit-mark) >> 63) }
 
-// kids adds those within the bounds, of a search that begins at its place and ends within a quarter of the circumference.
+// kids adds the kids within the bounds to r. It is for searches that have no From and end within a quarter of the
+// circumference.
 func (l *look) kids(r *run, n *inner) {
 	from, left := n.relative(l.q), 0
 	for i := range n.len() {
@@ -122,7 +122,7 @@ func (l *look) kids(r *run, n *inner) {
 	r.left = left
 }
 
-// distantKids is kids for any search.
+// distantKids is like kids, but works for any search.
 func (l *look) distantKids(r *run, n *inner) {
 	from, left := n.relative(l.q), 0
 	for i := range n.len() {
@@ -140,14 +140,14 @@ func (l *look) distantKids(r *run, n *inner) {
 	r.left = left
 }
 
-// near is the mark of a straight distance, which may be negative for none, as if it were within a quarter of the
-// circumference: farther away it is less than the mark.
+// near returns the mark of a straight distance, and treats a negative one as zero. Beyond a quarter of the
+// circumference the result is less than the true mark.
 func near(d float64) Mark {
 	inside := Mark(int64(math.Float64bits(d)) >> 63) // all ones where d is negative
 	return markOf(sepKey(d*d)) &^ inside
 }
 
-// points adds those within the bounds.
+// points adds the points within the bounds to r.
 func (l *look) points(r *run, spots []spot) {
 	left := 0
 	for i := range spots {
@@ -167,13 +167,13 @@ func (l *look) points(r *run, spots []spot) {
 	r.left = left
 }
 
-// beyond is at most the mark of any point in a ball that is farther away than a quarter of the circumference.
+// beyond returns a lower bound for the marks in a ball that is more than a quarter of the circumference away.
 func (l *look) beyond(b ball) Mark {
 	anti := math.Sqrt(l.q.antiChord2(b.c)) + b.r
 	return markOf(sepKey(4 / (anti * anti)))
 }
 
-// farthest is at least the key of any point in the ball.
+// farthest returns an upper bound for the marks in the ball.
 func (l *look) farthest(b ball) Mark {
 	r := b.r
 	d := math.Sqrt(l.q.chord2(b.c)) + r

@@ -14,7 +14,7 @@ import (
 	"github.com/uber/h3-go/v4"
 )
 
-// scaled is n, or a twentieth where it must be quick.
+// scaled returns n, or a twentieth of it in a quick run.
 func scaled(n int) int {
 	if raceOn || testing.Short() {
 		return max(1, n/20)
@@ -32,8 +32,8 @@ var pentagons = func() (at []Point) {
 	return at
 }()
 
-// hardPoint is at or next to a pole, the antimeridian or a pentagon, from a micrometre to a thousand kilometres off, or
-// anywhere.
+// hardPoint returns a point at or near a pole, the antimeridian or a pentagon, or sometimes anywhere. Near means a
+// micrometre to a thousand kilometres away.
 func hardPoint(rng *rand.Rand) Point {
 	off := math.Pow(10, rng.Float64()*12-6)
 	if rng.IntN(8) == 0 {
@@ -57,8 +57,8 @@ func hardPoint(rng *rand.Rand) Point {
 	return randomPoint(rng)
 }
 
-// hardPoints are many of them, with ties: a third repeats a former one, another is rounded so that coordinates meet, and
-// a few hundred are all at one place.
+// hardPoints returns n hard points with ties. A third repeat an earlier point, another third are rounded so that
+// coordinates coincide, and a few hundred share one place.
 func hardPoints(rng *rand.Rand, n int) []Point {
 	points := make([]Point, n)
 	for i := range points {
@@ -77,7 +77,7 @@ func hardPoints(rng *rand.Rand, n int) []Point {
 	return points
 }
 
-// hardQuery is a point where something may go wrong, and a bound and count.
+// hardQuery returns a difficult query: a point, a bound and a count.
 func hardQuery(rng *rand.Rand, points []Point) (q Point, within Metres, k int) {
 	switch rng.IntN(5) {
 	case 0:
@@ -118,7 +118,7 @@ func TestNearbyRealData(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	// The order of distance by another formula altogether, rank by rank.
+	// Check the order rank by rank with an independent formula.
 	for range scaled(50) {
 		q := randomPoint(rng)
 		want := make([]float64, len(points))
@@ -161,7 +161,8 @@ func TestNearbyHardPlaces(t *testing.T) {
 	}
 }
 
-// TestNearbyMillion is the full measure: none wrong of 10,000 searches among a million stores. It takes some minutes.
+// TestNearbyMillion is the full-size test: 10,000 searches among a million stores must all be right. It takes some
+// minutes.
 func TestNearbyMillion(t *testing.T) {
 	if os.Getenv("SHORTLINE_TEST_1M") != "1" {
 		t.Skip("set SHORTLINE_TEST_1M=1 to run")
@@ -183,10 +184,10 @@ func TestNearbyMillion(t *testing.T) {
 	wg.Wait()
 }
 
-// No search misses what bounds leave out, near and far.
+// Pruning by bounds never makes a search miss a point, near or far.
 func TestBounds(t *testing.T) {
 	rng := rand.New(rand.NewPCG(12, 12))
-	// All beyond a quarter of the circumference from the antipode of any of them.
+	// All these points are more than a quarter of the circumference from the antipode of any of them.
 	var africa []Point
 	for range 20_000 {
 		africa = append(africa, offset(Point{5, 20}, rng.NormFloat64()*500_000, rng.NormFloat64()*500_000))

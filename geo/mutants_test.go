@@ -6,7 +6,7 @@ import (
 	"github.com/shortline/shortline/internal/mutants"
 )
 
-// Bounds that promise too much are noticed, near and far.
+// The tests must notice bounds that are too tight, near and far.
 func TestMutants(t *testing.T) {
 	near := map[string]string{"TestBounds/near": "searches wrong"}
 	far := map[string]string{"TestBounds/far": "searches wrong"}

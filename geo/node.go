@@ -8,27 +8,27 @@ import (
 	"github.com/shortline/shortline/internal/memory"
 )
 
-// branch is a node: an inner one, a leaf with points, or empty. It is of 16 bytes, and within an inner node of 9, because
-// what a search has to fetch costs it more than what it computes.
+// branch is an inner node, a leaf with points, or empty. It takes only 16 bytes, and 9 inside an inner node, because
+// memory access costs a search more than computation.
 type branch struct {
 	at    unsafe.Pointer // *inner, or the first spot of a leaf; nil: empty
-	count uint8          // of the leaf's spots; 0: none, or not a leaf
+	count uint8          // number of spots in a leaf; 0 if empty or not a leaf
 }
 
-// spot is a point of a leaf. It wastes four bytes of eight, which costs a search less than refs that lie elsewhere.
+// spot is a point of a leaf. It has four bytes of padding, which costs a search less than storing the refs elsewhere.
 type spot struct {
 	at  vec
 	ref Ref
 }
 
-// leafMax is the most points that a leaf holds, leafMin the number at which a subtree that has shrunk becomes one leaf.
-// Their distance keeps a point that flips between two places from splitting and merging all the time.
+// A leaf holds at most leafMax points. A subtree that shrinks to leafMin points becomes one leaf. The gap between the
+// two prevents constant splits and merges when a point flips between two places.
 const (
 	leafMax = 32
 	leafMin = 16
 )
 
-// leaf is the branch of 1 to leafMax spots, in any order, that are never changed from now on.
+// leaf returns a branch of 1 to leafMax spots, in any order. The spots must not change afterwards.
 func leaf(spots []spot) branch {
 	return branch{unsafe.Pointer(unsafe.SliceData(spots)), uint8(len(spots))}
 }
@@ -37,7 +37,7 @@ func innerBranch(n *inner) branch { return branch{at: unsafe.Pointer(n)} }
 
 func (b branch) empty() bool { return b.at == nil }
 
-// inner is nil for a leaf and for nothing.
+// inner returns nil for a leaf or an empty branch.
 func (b branch) inner() *inner {
 	if b.count > 0 {
 		return nil
@@ -45,7 +45,7 @@ func (b branch) inner() *inner {
 	return (*inner)(b.at)
 }
 
-// spots are those of a leaf.
+// spots returns the points of a leaf.
 func (b branch) spots() []spot { return unsafe.Slice((*spot)(b.at), int(b.count)) }
 
 // points is the number of points in the subtree.
@@ -102,11 +102,11 @@ type subtree struct {
 // maxKids is how many branches a node can have.
 const maxKids = 8
 
-// inner is a node with two or more kids; levels at which all its points go the same way are skipped. It is four cache lines
-// in one piece, and a search needs nothing else to know which kids to look into.
+// inner is a node with two or more kids. The tree skips levels at which all points have the same digit. A node takes
+// four contiguous cache lines, and a search needs nothing else to choose which kids to visit.
 //
-// The kids' balls are single precision, relative to the node's origin: their rounding is then some ten-millionth of what
-// the node spans, however small that is, and each radius is greater by it.
+// The kids' balls are stored in single precision, relative to the node's origin. So the rounding error is about a
+// ten-millionth of the node's span, however small that is. Each radius is enlarged by this error.
 type inner struct {
 	origin vec
 	counts [maxKids]uint8 // as in the kids' branches
@@ -114,8 +114,8 @@ type inner struct {
 	level  uint8
 	points int32  // below it
 	gen    uint64 // the transaction that made it and may change it until it is published
-	sample key    // a key that is or was below; its digits above the level are those of all keys below
-	// The kids are without gaps, in order of their digits at the level.
+	sample key    // a current or former key below; all keys below share its digits above the level
+	// The kids are packed without gaps, in order of their digits at the level.
 	x, y, z, r [maxKids]float32 // their balls
 	kids       [maxKids]unsafe.Pointer
 }
@@ -123,7 +123,7 @@ type inner struct {
 // len is the number of kids.
 func (n *inner) len() int { return bits.OnesCount8(n.mask) }
 
-// slot is the place among the kids that a digit has or would have.
+// slot returns the index that a digit's kid has or would have.
 func (n *inner) slot(digit int) int { return bits.OnesCount8(n.mask & (1<<digit - 1)) }
 
 // has tells whether there is a kid for the digit.
@@ -154,10 +154,10 @@ func (n *inner) setBall(i int, b ball) {
 	n.widen(i, b.r+math.Sqrt(moved.chord2(b.c)))
 }
 
-// hold widens the ball of a kid, if it must be, to hold p.
+// hold widens the ball of a kid, if necessary, to contain p.
 func (n *inner) hold(i int, p vec) { n.widen(i, math.Sqrt(n.ball(i).c.chord2(p))) }
 
-// widen makes the radius of a kid's ball at least r, so that what distance says of it is true.
+// widen makes the radius of a kid's ball at least r, with a margin so that distance stays a lower bound.
 func (n *inner) widen(i int, r float64) {
 	off := math.Sqrt(float64(n.x[i])*float64(n.x[i]) + float64(n.y[i])*float64(n.y[i]) +
 		float64(n.z[i])*float64(n.z[i]))
@@ -169,21 +169,21 @@ func (n *inner) widen(i int, r float64) {
 // single is a place in single precision.
 type single struct{ x, y, z float32 }
 
-// relative is a place as seen from the node.
+// relative returns q relative to the node's origin.
 func (n *inner) relative(q vec) single {
 	return single{float32(q.x - n.origin.x), float32(q.y - n.origin.y), float32(q.z - n.origin.z)}
 }
 
-// distance is at most the straight distance from the relative place to any point of a kid, and may be negative inside its
-// ball.
+// distance returns a lower bound for the straight distance from a relative position to any point of kid i. It may be
+// negative inside the kid's ball.
 func (n *inner) distance(from single, i int) float64 {
 	dx, dy, dz := from.x-n.x[i], from.y-n.y[i], from.z-n.z[i]
 	return float64(float32(math.Sqrt(float64(dx*dx+dy*dy+dz*dz)))*(1-singleOff) - n.r[i])
 }
 
-// singleOff is more than the relative error of a bound that is computed in single precision, of which each operation adds
-// up to 2^-24: with d the distance to a ball's centre and off that from the origin to the centre it is at most
-// (7 d + off) * 2^-24, for which distance takes singleOff * d away and widen adds singleOff * off.
+// singleOff exceeds the relative error of a bound computed in single precision, where each operation adds up to 2^-24.
+// Let d be the distance to a ball's centre, and off the distance from the origin to that centre. The error is at most
+// (7 d + off) * 2^-24. To cover it, distance subtracts singleOff * d and widen adds singleOff * off.
 const singleOff = 1.0 / (1 << 21)
 
 // insert adds a kid for a digit that has none.

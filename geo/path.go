@@ -6,11 +6,11 @@ import (
 	"slices"
 )
 
-// The tree branches by the digits of a key, coarse to fine: three for the base cell, one of the H3 cell for each
-// resolution from 1 to 15, and at last the bits of the ref, three at a time, so that any number of points in one finest
-// cell still falls into small leaves. Each digit is less than maxKids.
+// The tree branches on the digits of a key, coarse to fine. Three digits name the base cell. Then comes one H3 digit
+// for each resolution from 1 to 15. Last come the bits of the ref, three at a time, so that leaves stay small however
+// many points share a finest cell. Each digit is less than maxKids.
 const (
-	levelBase = 2                     // the last of the base cell's digits; the first two are of three bits, this is of one
+	levelBase = 2                     // the last of the base cell's digits, which have 3, 3 and 1 bits
 	levelFine = levelBase + FinestRes // the finest resolution's digit
 	levelLast = levelFine + (32+2)/3  // the ref's lowest bits
 
@@ -18,8 +18,8 @@ const (
 	pathSet  = path(1) << (cellBaseShift + baseBits) // always set, so that no path is zero
 )
 
-// path is where a point is in the tree: the digits of its finest cell, below the base cell's rank in the grid. The zero
-// path is nowhere.
+// path is where a point is in the tree: the base cell's rank in the grid, then the digits of its finest cell. The zero
+// path means no point.
 type path uint64
 
 // key is a point's path and ref, which together are unique.
@@ -41,7 +41,7 @@ func (k key) digit(level int) int {
 	return int(k.ref >> (digitBits * (levelLast - level)) & digitMask)
 }
 
-// fork is the first level at which the keys have different digits; for equal keys the last level.
+// fork returns the first level at which the keys' digits differ, or the last level for equal keys.
 func (k key) fork(o key) int {
 	if x := uint64(k.path ^ o.path); x != 0 {
 		high := bits.Len64(x) - 1
@@ -61,8 +61,8 @@ func (k key) compare(o key) int {
 	return cmp.Compare(k.ref, o.ref)
 }
 
-// grid ranks the base cells so that those with equal upper bits lie together: then a search bounds some twenty nodes
-// for them instead of 122. Immutable.
+// grid ranks the base cells so that cells whose ranks share upper bits are close together. A search then checks about
+// twenty nodes for them instead of 122. A grid is immutable.
 type grid struct {
 	base [baseCells]path // path of each base cell, digits zero
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/shortline/shortline"
 )
 
-// EarthRadius is the mean radius R1 of the Earth (IUGG), on whose sphere all distances are great circles.
+// EarthRadius is the mean radius R1 of the Earth (IUGG). All distances are great circles on this sphere.
 const EarthRadius Metres = 6_371_008.8
 
 // MaxDistance is half the circumference: no two places are farther apart.
@@ -26,7 +26,7 @@ func (p Point) Valid() bool {
 	return p.Lat >= -90 && p.Lat <= 90 && p.Lng >= -180 && p.Lng <= 180
 }
 
-// ParsePoint reads "LAT,LNG". A point that is out of range comes with the error.
+// ParsePoint reads "LAT,LNG". If the point is out of range, it returns both the point and an error.
 func ParsePoint(s string) (p Point, err error) {
 	lat, lng, ok := strings.Cut(s, ",")
 	if !ok || strings.Contains(lng, ",") {
@@ -72,10 +72,10 @@ func (v vec) antiChord2(o vec) float64 {
 	return dx*dx + dy*dy + dz*dz
 }
 
-// sepKey orders places by their distance from one place, exactly as the distance itself does, without trigonometry: it
-// is the squared chord c² up to a quarter of the circumference (c² = 2) and 4/(4-c²) beyond, where 4-c² is computed as
-// the squared chord to the antipode. Both branches meet at 2, grow with distance, and keep their relative precision
-// where it is needed: next to the place and next to its antipode.
+// sepKey orders points exactly by their distance from one point, without trigonometry. Up to a quarter of the
+// circumference (c² = 2) it is the squared chord c². Beyond that it is 4/(4-c²), where 4-c² is computed as the squared
+// chord to the antipode. Both branches meet at 2 and grow with distance. They keep their relative precision where it
+// matters: near the point and near its antipode.
 type sepKey float64
 
 // quarter is the key of a quarter of the circumference.
@@ -90,7 +90,7 @@ func keyBetween(a, b vec) sepKey {
 
 // distance is the great-circle distance that the key stands for: the haversine formula written with chords.
 func (k sepKey) distance() Metres {
-	if k < 1e-4 { // up to 64 km: the arc sine's series, to the last bit in a fifth of the time
+	if k < 1e-4 { // up to 64 km the arc sine's series is exact to the last bit, and five times as fast
 		s2 := float64(k) / 4
 		return EarthRadius * Metres(math.Sqrt(float64(k))*(1+s2*(1./6+s2*(3./40+s2*(15./336+s2*(105./3456))))))
 	}
@@ -111,6 +111,6 @@ func keyAt(d Metres) sepKey {
 	return sepKey(1 / (s * s))
 }
 
-// Distance is the great-circle distance between two points on a sphere of EarthRadius (haversine), good to a
-// micrometre everywhere, next to the antipode too.
+// Distance returns the great-circle distance between two points on a sphere of EarthRadius (haversine). It is accurate
+// to a micrometre everywhere, even near the antipode.
 func Distance(a, b Point) Metres { return keyBetween(a.vec(), b.vec()).distance() }

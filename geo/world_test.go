@@ -10,7 +10,7 @@ import (
 	"strconv"
 )
 
-// starbucksFile is real data that may lie beside the repository; it is not part of it.
+// starbucksFile is optional real data outside the repository.
 const starbucksFile = "../../shared/data/starbucks.csv"
 
 // starbucks reads the places of real stores.
@@ -43,12 +43,12 @@ func starbucks() ([]Point, error) {
 	}
 }
 
-// byID is an order of ids that is not that of refs.
+// byID orders refs by id, which differs from their numeric order.
 func byID(a, b Ref) bool { return idOf(a) < idOf(b) }
 
 func idOf(r Ref) uint32 { return uint32(r) * 2654435761 }
 
-// world is what an index should hold, the slow and simple way.
+// world is a slow, simple model of what an index should hold.
 type world map[Ref]Point
 
 func worldOf(points []Point) world {
@@ -59,7 +59,7 @@ func worldOf(points []Point) world {
 	return w
 }
 
-// found is a point by brute force.
+// found is a hit of the brute-force search.
 type found struct {
 	ref Ref
 	key sepKey
@@ -112,7 +112,7 @@ func (c crowd) nearest(q Point, within Metres, k int) []found {
 	return best
 }
 
-// check compares the k nearest that the index finds with brute force: the same refs in the same order, and distances
+// check compares the index's k nearest with brute force. It expects the same refs in the same order. Distances must be
 // within a millimetre of a haversine that shares no code with the index.
 func check(x *Index, c crowd, q Point, within Metres, k int) error {
 	want := c.nearest(q, within, k)
@@ -162,7 +162,7 @@ func antipode(p Point) Point {
 	return Point{-p.Lat, p.Lng + 180}
 }
 
-// verify checks what must always hold of a tree.
+// verify checks the tree's invariants.
 func (x *Index) verify() error {
 	x.mu.Lock()
 	defer x.mu.Unlock()
