@@ -17,39 +17,40 @@ import (
 
 // BatcherConfig sets up a Batcher. Its zero value works.
 type BatcherConfig struct {
-	// InFlight is the most transactions that may be under way at once (1, which suits a store with a single writer). More than
-	// one is for a store that takes Commit from several goroutines and locks rows in one order.
+	// InFlight limits concurrent transactions. The default, 1, suits a store with a single writer. More needs a store
+	// that runs commits concurrently and locks rows in one order.
 	InFlight int
-	// Linger is how long a write waits for company at most, for each transaction that is under way (2 ms). With none under way
-	// it goes at once. It is ten times as long while no transaction has succeeded for a second.
+	// Linger is the longest that a write waits for others to join it, per running transaction (default 2 ms). If none
+	// is running, the write starts at once. Linger is ten times as long if no transaction has succeeded for a second.
 	Linger time.Duration
-	// MaxItems is the most items in one transaction (500). A single larger Write goes in a transaction of its own.
+	// MaxItems limits the items in one transaction (default 500). A larger Write gets its own transaction.
 	MaxItems int
-	// MaxWaiting is the most items that may wait to be committed (20,000); past it Submit returns
-	// ErrOverloaded. What is being committed does not count.
+	// MaxWaiting limits the items that wait to be committed (default 20,000). Above it, Submit returns ErrOverloaded.
+	// Items in running transactions do not count.
 	MaxWaiting int
-	// CommitTimeout bounds one transaction (30 s). It is a bound on a hanging disk, not a client's deadline.
+	// CommitTimeout bounds one transaction (default 30 s). It guards against a hung disk and is not a client's
+	// deadline.
 	CommitTimeout time.Duration
-	// Committed, if set, is called after each transaction with the token that covers it, before its writers are answered.
-	// With several in flight it is called from several goroutines at once, with tokens in no particular order; while it
-	// blocks, it holds up the transaction that called it.
+	// Committed, if set, is called with each transaction's token before its writers are answered. With several
+	// transactions in flight, the calls are concurrent and in no particular order. A call that blocks delays its own
+	// transaction.
 	Committed  func(Token)
 	Log        *slog.Logger
 	Registerer prometheus.Registerer
 }
 
-// Batcher turns the writes of all clients of a node into few transactions (group commit). While one transaction is being
-// made durable, the writes that arrive meanwhile gather, and all go into the next one: a lone writer is never kept waiting
-// for company, and a thousand writers share the cost of one flush to disk.
+// Batcher groups the writes of a node's clients into few transactions (group commit). Writes that arrive during one
+// commit all go into the next. So a lone writer never waits for others, and a thousand writers share one flush to disk.
 //
-// Several transactions may be under way at once, so that one that waits for a standby far away does not hold up everything. No
-// two of them have a store in common: a write to a store that is being written waits, instead of a connection at the database,
-// and is folded with all others of that store that come meanwhile. The order that this keeps:
+// Several transactions may run at once, so that waiting for a distant standby does not block everything. Running
+// transactions never share a store. A write to a busy store waits here, without a database connection. It is folded
+// with the other writes to that store that arrive meanwhile. The order is:
+//
 //   - A Submit that begins after another was acknowledged comes after it, whatever their stores.
-//   - Of writes under way at once, those that have a store in common are committed in the order in which they were submitted.
-//   - Beyond that there is none.
+//   - Concurrent writes that share a store are committed in the order of submission.
+//   - No other order is guaranteed.
 //
-// The same request sent again is behind the original and not beside it, where it would wait for the idempotency row.
+// So a retried request queues behind its original. If both ran at once, it would block on the idempotency row.
 type Batcher struct {
 	cfg   BatcherConfig
 	store Committer
@@ -90,17 +91,19 @@ func NewBatcher(store Committer, cfg BatcherConfig) *Batcher {
 	}
 	if r := cfg.Registerer; r != nil {
 		waiting := prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-			Name: "shortline_writes_waiting", Help: "Items waiting to be committed."}, func() float64 {
-			return float64(b.queue.count())
-		})
+			Name: "shortline_writes_waiting", Help: "Items waiting to be committed."},
+			func() float64 { return float64(b.queue.count()) })
 		r.MustRegister(b.commitSeconds, b.batchItems, b.inFlight, b.overloaded, waiting)
 	}
 	return b
 }
 
-// Submit hands in one write and waits for its result, which is durable. The error is ErrOverloaded or ErrClosed (nothing
-// was written), an error of ctx (withdrawn in time: nothing was written), ErrOutcomeUnknown (ctx ended while the write was
-// being committed), or the store's own (nothing was written, unless it wraps ErrOutcomeUnknown; ErrNotPrimary: try again).
+// Submit queues one write and waits until it is durable. The error is one of these:
+//
+//   - ErrOverloaded or ErrClosed. Nothing was written.
+//   - The error of ctx. The write was withdrawn in time, and nothing was written.
+//   - ErrOutcomeUnknown. The context ended while the write was being committed.
+//   - The store's error. Nothing was written, unless it wraps ErrOutcomeUnknown. Retry after ErrNotPrimary.
 func (b *Batcher) Submit(ctx context.Context, w Write) (Result, Token, error) {
 	if len(w.Items) == 0 {
 		return Result{}, Token{}, nil
@@ -141,7 +144,7 @@ func (b *Batcher) submit(ctx context.Context, w Write, s trace.Span) (Result, To
 	}
 }
 
-// Run commits until ctx ends, then refuses what comes, commits what has been accepted, and returns nil.
+// Run commits until ctx ends. It then refuses new writes, commits the accepted ones, and returns nil.
 func (b *Batcher) Run(ctx context.Context) error {
 	defer context.AfterFunc(ctx, b.queue.close)()
 	committing := context.WithoutCancel(ctx)
@@ -169,7 +172,7 @@ func (b *Batcher) Run(ctx context.Context) error {
 	}
 }
 
-// commit answers all writes of a batch, and tells whether they were committed at once.
+// commit answers all writes of a batch. It reports whether the first attempt committed them.
 func (b *Batcher) commit(ctx context.Context, batch []*pending) bool {
 	err := b.try(ctx, batch)
 	switch {
@@ -184,7 +187,7 @@ func (b *Batcher) commit(ctx context.Context, batch []*pending) bool {
 	return err == nil
 }
 
-// try commits a batch in one transaction and, where that succeeds, answers those who wait for it.
+// try commits a batch in one transaction. If that succeeds, it answers the writers.
 func (b *Batcher) try(ctx context.Context, batch []*pending) error {
 	writes, items := make([]Write, len(batch)), 0
 	for i, p := range batch {
@@ -202,7 +205,7 @@ func (b *Batcher) try(ctx context.Context, batch []*pending) error {
 	endCommit(commit, token, err)
 	if err != nil {
 		level := slog.LevelError
-		if errors.Is(err, ErrNotPrimary) { // whoever holds and retries the writes says so once
+		if errors.Is(err, ErrNotPrimary) { // the caller that holds and retries the writes logs this once
 			level = slog.LevelDebug
 		}
 		b.cfg.Log.Log(ctx, level, "commit", "writes", len(writes), "items", items, "err", err)
@@ -217,11 +220,11 @@ func (b *Batcher) try(ctx context.Context, batch []*pending) error {
 	return nil
 }
 
-// maxFailedAlone is how many writes in a row may fail alone until it is plain that the fault is not theirs.
+// maxFailedAlone is how many writes in a row may fail individually. After that, the writes are clearly not at fault.
 const maxFailedAlone = 8
 
-// commitEach commits every write of a batch that failed on its own: nothing of it was written, and one write that the
-// database cannot take must not fail its neighbours. cause is the error of the batch, for those that are not tried again.
+// commitEach retries each write of a failed batch in its own transaction, so that one bad write does not fail its
+// neighbours. The batch wrote nothing. Writes that are not retried get cause, the batch's error.
 func (b *Batcher) commitEach(ctx context.Context, batch []*pending, cause error) {
 	failed := 0
 	for _, p := range batch {
@@ -238,7 +241,7 @@ func (b *Batcher) commitEach(ctx context.Context, batch []*pending, cause error)
 			failed++
 		default:
 			failed = maxFailedAlone
-			if !errors.Is(err, ErrOutcomeUnknown) { // that is of p alone: the rest is known not to be written
+			if !errors.Is(err, ErrOutcomeUnknown) { // only p's outcome is unknown: the rest were not written
 				cause = err
 			}
 		}
@@ -246,8 +249,8 @@ func (b *Batcher) commitEach(ctx context.Context, batch []*pending, cause error)
 	}
 }
 
-// retryAlone tells whether an error may be the fault of a single write: an unknown outcome must not be tried again, and
-// a store that hangs, closes or takes no writes would do so once more for every write.
+// retryAlone reports whether a single write may have caused err. An unknown outcome must not be retried. A store that
+// hangs, closes or takes no writes would fail the same way for every write.
 func retryAlone(err error) bool {
 	return !errors.Is(err, ErrOutcomeUnknown) && !errors.Is(err, ErrNotPrimary) && !errors.Is(err, ErrClosed) &&
 		!errors.Is(err, context.DeadlineExceeded)

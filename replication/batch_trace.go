@@ -9,8 +9,8 @@ import (
 	"github.com/shortline/shortline/internal/span"
 )
 
-// beginCommit begins the span of a transaction: below the first write of it that is traced, linked with the others. The
-// span does nothing where none is.
+// beginCommit starts a transaction's span as a child of its first traced write, with links to the others. If no write
+// is traced, the span does nothing.
 func beginCommit(ctx context.Context, batch []*pending, items int) (context.Context, trace.Span) {
 	var spans []trace.Span
 	for _, p := range batch {

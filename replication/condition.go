@@ -2,10 +2,10 @@ package replication
 
 import "slices"
 
-// Condition makes a put or a delete depend on the store as the transaction finds it. Both parts must hold.
+// Condition makes a put or a delete depend on the store's rev, as the transaction reads it. Both parts must hold.
 type Condition struct {
-	Match     *Revs // the store must be among these; nil: no demand
-	NoneMatch *Revs // it must not be among these
+	Match     *Revs // if set, the rev must be among these
+	NoneMatch *Revs // if set, the rev must not be among these
 }
 
 // Revs is a set of revisions of one store. A store that does not exist is in no set.
@@ -18,13 +18,13 @@ func (r *Revs) has(exists bool, rev uint64) bool {
 	return exists && (r.Any || slices.Contains(r.List, rev))
 }
 
-// Holds tells whether the write may go on. A nil Condition always holds.
+// Holds reports whether the write may proceed. A nil Condition always holds.
 func (c *Condition) Holds(exists bool, rev uint64) bool {
 	return c == nil ||
 		(c.Match == nil || c.Match.has(exists, rev)) && (c.NoneMatch == nil || !c.NoneMatch.has(exists, rev))
 }
 
-// meets tells whether the item's condition holds. A delete of no store is not found, whatever its condition.
+// meets reports whether the item's condition holds. Deleting a missing store gives "not found", whatever the condition.
 func (b *Plan) meets(it *Item) bool {
 	id := it.Delete
 	if it.Put != nil {

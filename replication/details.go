@@ -15,12 +15,12 @@ import (
 
 // LoaderConfig sets up a Loader. Its zero value works.
 type LoaderConfig struct {
-	// Timeout bounds one read of the database (2 s).
+	// Timeout bounds one read of the database (default 2 s).
 	Timeout    time.Duration
 	Registerer prometheus.Registerer
 }
 
-// Loader reads stores from a database for those who cache them, each store by one caller at a time.
+// Loader reads stores from a database to fill a cache. Only one caller reads a given store at a time.
 type Loader struct {
 	cfg    LoaderConfig
 	source Details
@@ -31,7 +31,7 @@ type Loader struct {
 	seconds prometheus.Histogram
 }
 
-// load is one read of the database under way; err may be read once done is closed.
+// load is one running read of the database. err is valid once done is closed.
 type load struct {
 	done chan struct{}
 	err  error
@@ -52,9 +52,8 @@ func NewLoader(source Details, cfg LoaderConfig) *Loader {
 	return l
 }
 
-// Load reads the stores and hands those that exist to keep. A store that another caller is reading already is not read
-// again: Load waits until that caller's keep has returned. It returns the first error; what could be read is kept all the
-// same.
+// Load reads the stores and passes those that exist to keep. If another caller is already reading a store, Load waits
+// for that caller's keep to return instead. It returns the first error. Rows that could be read are still kept.
 func (l *Loader) Load(ctx context.Context, ids []shortline.StoreID, keep func([]Row)) error {
 	var mine []shortline.StoreID
 	var theirs []*load
@@ -86,7 +85,7 @@ func (l *Loader) Load(ctx context.Context, ids []shortline.StoreID, keep func([]
 	return err
 }
 
-// lead reads for this caller and for those who wait; it lets them go even if source or keep panics.
+// lead reads for this caller and for the waiters. It releases them even if source or keep panics.
 func (l *Loader) lead(own *load, ids []shortline.StoreID, keep func([]Row)) {
 	own.err = errPanicked
 	defer func() {

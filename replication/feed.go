@@ -16,12 +16,13 @@ import (
 	"github.com/shortline/shortline/internal/span"
 )
 
-// ErrTokenLost says that what a token stands for is not in this history and never will be: the write was lost in a
-// failover, or the token is of another deployment.
+// ErrTokenLost means that a token's write is not in this history and never will be. Either the write was lost in a
+// failover, or the token belongs to another deployment.
 var ErrTokenLost = errors.New("the token's write is not in this history")
 
-// View is memory that is being brought up to date: first rows and keys of a snapshot in any number of calls, then Built,
-// then changes. It is not called while a call is under way. Rows and changes may overlap and repeat; it applies the newest rev.
+// View is memory that the feed updates. It first gets a snapshot's rows and keys in any number of calls, then Built,
+// then changes. Calls are never concurrent. Rows and changes may overlap and repeat, and the View keeps the greatest
+// rev.
 type View interface {
 	Load(rows []Row)
 	LoadKeys(keys []shortline.Key)
@@ -29,8 +30,8 @@ type View interface {
 	Apply(changes []shortline.Change)
 }
 
-// Target is what a feed keeps up to date. Begin makes an empty View beside the one in service; Install puts it in service
-// at once, when it has caught up. Readers never see one that is half full.
+// Target is what a feed keeps up to date. Begin creates an empty View beside the one in service. When the new View has
+// caught up, Install puts it in service atomically. Readers never see a partial View.
 type Target interface {
 	Begin() View
 	Install(View)
@@ -38,84 +39,87 @@ type Target interface {
 
 // FeedConfig sets up a Feed. Its zero value works.
 type FeedConfig struct {
-	// Chunk is how many rows or changes are read at a time (1,000).
+	// Chunk is how many rows or changes are read at a time (default 1,000).
 	Chunk int
-	// Readers is how many parts of a snapshot are read at once (4), where the source is a Splitter.
+	// Readers is how many parts of a snapshot are read at once, if the source is a Splitter (default 4).
 	Readers int
-	// MinPoll and MaxPoll bound the wait between polls (5 ms and 50 ms), which grows with the time since something came last: it
-	// is at most twice MinPoll for a minute, and ten times as long as a poll took if that is up to 10 ms. Poke polls at once, and Hint
-	// nearly so. While nothing happens at all, and the source is an Awaiter, it polls when the log moves, and every 250 ms.
+	// MinPoll and MaxPoll bound the wait between polls (default 5 ms and 50 ms). The wait grows with the time since the
+	// last change, but stays within twice MinPoll for a minute. A slow poll extends it to ten times the poll's
+	// duration, up to 10 ms. Poke polls at once, and Hint almost at once. If the source is an idle Awaiter, the feed
+	// polls when the WAL moves and every 250 ms.
 	MinPoll, MaxPoll time.Duration
-	// ReadTimeout bounds one read (10 s).
+	// ReadTimeout bounds one read (default 10 s).
 	ReadTimeout time.Duration
-	// Lineage tells which history counts, as far as this node knows. It is called at every poll and must not block. Poke when
-	// it changes. Nil: there is one region, and history never forks.
+	// Lineage returns the history that counts, as far as this node knows. It is called at every poll and must not
+	// block. Call Poke when it changes. Nil means that there is one region and history never forks.
 	Lineage func() Lineage
-	// ForkOf tells up to which log position what was written in a former epoch belongs to the history that counts (NoFork: all
-	// of it), and whether that is known; Forks has one. It must not block. Nil: history never forks.
+	// ForkOf returns the WAL position up to which an older epoch's writes survive (NoFork if all do), and whether that
+	// is known. Forks.ForkOf implements it. It must not block. Nil means that history never forks.
 	ForkOf func(epoch uint64) (lsn uint64, known bool)
-	// PrimaryHead reads how far the primary is, for tokens that this node lacks and for strong reads. It fails, also, where
-	// whoever was asked may not speak for the primary any more. Nil: the source is asked, and its PrimaryHead if it is a Leader.
+	// PrimaryHead reads the primary's position, for unsatisfied tokens and strong reads. It must also fail if the
+	// responder may no longer speak for the primary. If it is nil, the feed uses the source's Head, or its PrimaryHead
+	// if the source is a Leader.
 	PrimaryHead func(ctx context.Context) (Head, error)
-	// Gate tells whether this region may acknowledge writes. While it may not, nobody knows whether a database that follows none still
-	// hears of everything, and memory grows older. Nil: it always may.
+	// Gate says whether this region may acknowledge writes. While it may not, even a database that is no standby may be
+	// stale, so memory ages. Nil means that the region always may.
 	Gate Gate
-	// Patience is how long a token that this node lacks is waited for before the primary is asked what it means (100 ms).
+	// Patience is how long to wait for an unsatisfied token before asking the primary about it (default 100 ms).
 	Patience time.Duration
-	// LineageWait is how long the feed waits to learn where the database's epoch began before it reads all anew (5 s).
+	// LineageWait is how long the feed waits to learn the fork of the database's epoch (default 5 s). It then resyncs.
 	LineageWait time.Duration
-	// Fallback is what to answer from if the database cannot be read for FallbackAfter (5 s) from the start on. Nil: nothing.
+	// Fallback, if set, fills memory when the database cannot be read within FallbackAfter of the start (default 5 s).
 	Fallback      Fallback
 	FallbackAfter time.Duration
 	Log           *slog.Logger
 	Registerer    prometheus.Registerer
 }
 
-// Feed brings a Target in step with a Source: a snapshot at a known position, then every change after it. It is the only
-// way by which changes reach memory, so what is served never runs ahead of the database it speaks of.
+// Feed keeps a Target in sync with a Source. It loads a snapshot at a known position and then applies every later
+// change. Changes reach memory in no other way, so memory never runs ahead of the database.
 type Feed struct {
 	cfg    FeedConfig
 	source Source
 	target Target
 	poke   chan struct{} // somebody waits
 	hint   chan struct{} // something was committed
-	proven chan struct{} // proof is new
+	proven chan struct{} // there is a new proof
 	heads  headReads
 	traced tracedWaits
 
 	applied atomic.Pointer[Applied]
-	covers  atomic.Pointer[Applied] // see Covers; set before memory has what it stands for
+	covers  atomic.Pointer[Applied] // see Covers; set before the changes reach memory
 	mu      sync.Mutex
 	advance chan struct{} // guarded by mu: closed and replaced whenever applied advances
 	failure atomic.Pointer[string]
-	// local is set while what is in service came from the fallback.
+	// local is set while the view in service comes from the fallback.
 	local atomic.Pointer[SnapshotInfo]
-	// headLSN is where the database was at the last poll, unreplayed what it had not replayed by then; -1: not known.
+	// headLSN is the database's WAL position at the last poll. unreplayed is its replay backlog in bytes, or -1 if
+	// unknown.
 	headLSN    atomic.Uint64
 	unreplayed atomic.Int64
-	follows    atomic.Bool // the database follows another one
+	follows    atomic.Bool // the database is a standby
 	proof      atomic.Pointer[proof]
 
 	// The rest belongs to Run.
 	began         time.Time
 	triedFallback bool
-	dated         bool // changes are dated into this node's future, and that was told
+	dated         bool // a warning was logged that changes are dated in this node's future
 
 	changes, snapshots, polls prometheus.Counter
 	resyncs                   *prometheus.CounterVec
 }
 
-// Applied is how far the memory of a node has come.
+// Applied is the position of a node's memory.
 type Applied struct {
-	// Token is how far: memory satisfies what is not past it. It moves with the database's log, also where nothing is written.
+	// Token is the position: memory satisfies all tokens up to it. It advances with the WAL, even without writes.
 	Token Token
-	// Shows stands for what memory shows, and for no more: the last change that it took over, with the log position of then. So
-	// that it outlives a failover whenever what was shown does. Right after a snapshot it is Token.
+	// Shows covers only what memory shows. It names the last applied change and the WAL position at that time. So it
+	// survives a failover whenever the shown data does. Right after a snapshot it equals Token.
 	Shows Token
-	// Text is Shows.String(), made once.
+	// Text caches Shows.String().
 	Text string
-	// At is a time as of which memory holds everything that had been committed, also by transactions that an older one,
-	// still open, kept out of the feed for a while. Memory is at most this old, whatever has stopped on the way from the primary.
+	// At is a time up to which memory has every commit. That includes commits that an older open transaction kept out
+	// of the feed for a while. Memory is never older than At, whatever has stalled between here and the primary.
 	At time.Time
 
 	cfg *FeedConfig // for ForkOf
@@ -133,8 +137,9 @@ func NewFeed(source Source, target Target, cfg FeedConfig) *Feed {
 	cfg.FallbackAfter = cmp.Or(cfg.FallbackAfter, 5*time.Second)
 	cfg.Log = cmp.Or(cfg.Log, slog.New(slog.DiscardHandler))
 	f := &Feed{
-		cfg: cfg, source: source, target: target, poke: make(chan struct{}, 1), hint: make(chan struct{}, 1),
-		proven: make(chan struct{}, 1), advance: make(chan struct{}),
+		cfg: cfg, source: source, target: target,
+		poke: make(chan struct{}, 1), hint: make(chan struct{}, 1), proven: make(chan struct{}, 1),
+		advance: make(chan struct{}),
 		changes: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "shortline_feed_changes_total", Help: "Changes read from the feed.",
 		}),
@@ -187,12 +192,12 @@ func (f *Feed) register(r prometheus.Registerer) {
 	}
 }
 
-// Poke says that somebody waits for what may be new; the next poll happens at once.
+// Poke triggers a poll at once. Call it when somebody is waiting for new changes.
 func (f *Feed) Poke() { raise(f.poke) }
 
-// Hint says that there is something new, for which nobody waits yet. The next poll happens at once, unless one ended
-// less than ten times as long ago as it took, or 10 ms: with hundreds of commits a second, a poll or two for each would cost as much as a fourth
-// of the commits.
+// Hint announces a new change that nobody is waiting for yet. It triggers a poll, but keeps a pause after the previous
+// one: ten times that poll's duration, up to 10 ms. At hundreds of commits a second, one or two polls for each would
+// add a quarter to their cost.
 func (f *Feed) Hint() { raise(f.hint) }
 
 // raise sets a signal that stays set until it is taken.
@@ -203,23 +208,23 @@ func raise(signal chan struct{}) {
 	}
 }
 
-// Applied returns how far memory has come, or nil before the first snapshot is in service.
+// Applied returns memory's position, or nil before the first snapshot is in service.
 func (f *Feed) Applied() *Applied { return f.applied.Load() }
 
-// Covers returns a position that stands for everything that can have been found in memory by now: that of Applied, or the
-// one ahead of it whose changes are just being taken over. A read that answered with less could be followed, at another
-// node, by an older one. It is nil before the first snapshot is in service.
+// Covers returns a position that covers everything a read can have found in memory so far. It equals Applied, or is
+// ahead of it while changes are being applied. With a smaller token, the client's next read at another node could go
+// backwards. Covers returns nil before the first snapshot is in service.
 func (f *Feed) Covers() *Applied { return f.covers.Load() }
 
-// cover is called before memory in service takes over what shows stands for, which is not past t.
+// cover is called before the changes up to shows reach the view in service. shows is not past t.
 func (f *Feed) cover(t, shows Token) {
 	if old := f.covers.Load(); old == nil || old.Shows != shows {
 		f.covers.Store(&Applied{Token: t, Shows: shows, Text: shows.String(), cfg: &f.cfg})
 	}
 }
 
-// Ahead returns a token that stands for everything that the source had when it was called, which memory may not have yet:
-// for whoever has read the source itself.
+// Ahead returns a token that covers everything the source had at the time of the call. Memory may not have all of it
+// yet. It is for callers that have read the source directly.
 func (f *Feed) Ahead(ctx context.Context) (Token, error) {
 	if n, ok := f.source.(Newest); ok {
 		t, err := n.Newest(ctx)
@@ -235,7 +240,7 @@ func (f *Feed) Ahead(ctx context.Context) (Token, error) {
 	return Token{Epoch: head.Epoch, XID: head.XMax - 1, LSN: head.LSN}, nil
 }
 
-// Failure says in one line why what is in service is not following the database at the moment, or "".
+// Failure says in one line why memory is not following the database now. It returns "" if all is well.
 func (f *Feed) Failure() string {
 	if s := f.failure.Load(); s != nil {
 		return *s
@@ -243,14 +248,14 @@ func (f *Feed) Failure() string {
 	return ""
 }
 
-// Satisfies tells whether memory is known to hold everything that the token stands for. A later epoch alone does not tell
-// that: it may have begun while an older transaction still held back changes of the former one, and what the former one wrote
-// past the fork is lost.
+// Satisfies reports whether memory is known to have everything that the token covers. A later epoch alone is no proof.
+// It may have begun while an open transaction still held back changes of the older epoch. Also, the older epoch's
+// writes past the fork are lost.
 func (a *Applied) Satisfies(t Token) bool {
 	return a.Token.XID >= t.XID && (a.Token.Epoch == t.Epoch || a.Token.Epoch > t.Epoch && a.kept(t))
 }
 
-// kept tells whether what a token of a former epoch stands for is known to have outlived it.
+// kept reports whether the writes that a token of an older epoch covers are known to have survived.
 func (a *Applied) kept(t Token) bool {
 	if a.cfg == nil || a.cfg.ForkOf == nil {
 		return true
@@ -259,7 +264,7 @@ func (a *Applied) kept(t Token) bool {
 	return known && t.LSN <= fork
 }
 
-// Wait blocks until memory satisfies the token; the error is that of ctx.
+// Wait blocks until memory satisfies the token. It fails only with the error of ctx.
 func (f *Feed) Wait(ctx context.Context, t Token) error {
 	if a := f.applied.Load(); a != nil && a.Satisfies(t) {
 		return nil

@@ -5,25 +5,25 @@ import (
 	"time"
 )
 
-// How old memory is cannot be told from a database that follows another one: while nothing comes it looks the same whether nothing happens, or the
-// primary is gone, or the log does not arrive or is not replayed. So memory is as old as the last proof that it had everything: the time of a commit
-// that was replayed, or the answer of the primary to how far it is.
+// A standby cannot tell how old memory is. An idle primary, a dead primary, a broken WAL stream and a stalled replay
+// all look the same. So memory is as old as the last proof that it was complete. A proof is the time of a replayed
+// commit, or a position that the primary reported.
 
 const (
-	// dateEvery is how old memory may become before the primary is asked: while commits come that is never.
+	// dateEvery is how old memory may get before the feed asks the primary. While commits arrive, it never has to ask.
 	dateEvery = time.Second
-	// dateWithin bounds the question, which may go to a second node of the primary's region.
+	// dateWithin bounds that request, which may go to a second node of the primary region.
 	dateWithin = 1500 * time.Millisecond
 )
 
-// proof says that whoever has all transactions before xmax in an epoch has all that was committed by a time.
+// proof states that memory has every commit up to the time at, once it has all of the epoch's transactions below xmax.
 type proof struct {
 	epoch uint64
 	mark
 }
 
-// date asks the primary how far it is whenever memory has become old without a word from the database, until ctx ends. Where that does not help it asks
-// again soon, and then every second.
+// date asks the primary for its position whenever memory is older than dateEvery. If that does not help, it retries
+// soon and backs off to once a second. It runs until ctx ends.
 func (f *Feed) date(ctx context.Context) {
 	const soon = dateEvery / 8
 	for again := soon; ctx.Err() == nil; {
@@ -43,11 +43,11 @@ func (f *Feed) date(ctx context.Context) {
 	}
 }
 
-// ask notes how far the primary is. Where nobody can tell, memory grows older.
+// ask records the primary's position as a proof. If nobody answers, memory keeps ageing.
 func (f *Feed) ask(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, dateWithin)
 	defer cancel()
-	at := time.Now() // before the question: what is newer may be missing from the answer
+	at := time.Now() // before the request, because the answer may lack later commits
 	head, err := f.newest(ctx)
 	if err != nil {
 		return
@@ -56,7 +56,7 @@ func (f *Feed) ask(ctx context.Context) {
 	raise(f.proven)
 }
 
-// standing asks a source, where it can tell.
+// standing returns the source's Standing, if the source is a Follower.
 func standing(ctx context.Context, source Source, timeout time.Duration) (s Standing, err error) {
 	if source, ok := source.(Follower); ok {
 		ctx, cancel := context.WithTimeout(ctx, timeout)
@@ -66,11 +66,12 @@ func standing(ctx context.Context, source Source, timeout time.Duration) (s Stan
 	return s, err
 }
 
-// had is as of when the database that a page was asked of at a time had all that was committed; the zero time: it does not tell.
+// had returns the time up to which the database had every commit, or zero if that is unknown. at is when the page was
+// requested.
 func (t *tail) had(page *Page, at time.Time) time.Time {
 	f := t.feed
 	f.follows.Store(page.Follows)
-	seen := t.replayed // by the read before this one: the log moves on while a statement runs
+	seen := t.replayed // from the previous read, because replay continues while a statement runs
 	t.replayed = page.Replayed
 	if page.Follows {
 		return earlier(seen, at)
@@ -83,7 +84,7 @@ func (t *tail) had(page *Page, at time.Time) time.Time {
 	return at
 }
 
-// prove makes memory as new as the primary's last answer says, and tells whether that is newer than was known.
+// prove advances asOf to the latest proof, if memory has reached it. It reports whether asOf moved.
 func (t *tail) prove() bool {
 	p := t.feed.proof.Load()
 	if p == nil || !t.installed || p.epoch != t.last.Epoch || t.last.Horizon < p.xmax || !p.at.After(t.asOf) {

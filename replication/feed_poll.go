@@ -8,14 +8,14 @@ import (
 	"time"
 )
 
-// Lagger is a Source that can tell how much of the log its database has received and not replayed yet. A database that
-// follows none need not be one.
+// Lagger is a Source that can tell how much WAL its database has received but not yet replayed. Only a standby needs to
+// implement it.
 type Lagger interface {
 	Lag(ctx context.Context) (bytes uint64, err error)
 }
 
-// Run takes a snapshot and follows until ctx ends, then returns nil. It never gives up: while the database cannot be read
-// it goes on trying, and what is in service stays there and grows older.
+// Run loads a snapshot and follows the changes until ctx ends. It then returns nil. While the database cannot be read,
+// Run retries without limit, and the current view stays in service and ages.
 func (f *Feed) Run(ctx context.Context) error {
 	f.began = time.Now()
 	var measuring sync.WaitGroup
@@ -46,7 +46,7 @@ func (f *Feed) Run(ctx context.Context) error {
 		}
 		backoff = min(max(2*backoff, 100*time.Millisecond), 5*time.Second)
 		nap := backoff
-		if f.fallbackPending() { // be there when the database's time is over
+		if f.fallbackPending() { // wake up when the fallback is due
 			nap = min(nap, max(f.cfg.FallbackAfter-time.Since(f.began), 0))
 		}
 		sleep(ctx, nap)
@@ -54,11 +54,11 @@ func (f *Feed) Run(ctx context.Context) error {
 	return nil
 }
 
-// settled is how long a view must have been followed to count as good: one that is given up sooner is followed by the next
-// after a growing pause, so that a database that makes no sense is not read in full all the time.
+// settled is how long a view must last to reset the backoff. If it is abandoned sooner, the next one waits for a
+// growing pause. So an inconsistent database does not cause constant full reads.
 const settled = 30 * time.Second
 
-// resyncError says that memory cannot be brought up to date from where it is. kind is a label of a metric.
+// resyncError means that memory cannot catch up from its position. kind is a metric label.
 type resyncError struct {
 	kind string
 	err  error
@@ -66,31 +66,31 @@ type resyncError struct {
 
 const (
 	resyncPruned  = "pruned"  // changes that memory lacks are gone
-	resyncHistory = "history" // memory may hold what is in no history any more
+	resyncHistory = "history" // memory may hold lost writes
 )
 
 func (e *resyncError) Error() string { return e.err.Error() }
 func (e *resyncError) Unwrap() error { return e.err }
 
-// tail is a view on its way behind the database.
+// tail is the state of a view that follows the database.
 type tail struct {
 	feed    *Feed
 	view    View
 	cursor  Cursor
 	history history
-	// begun is the history as the snapshot saw it. A view that is not in service yet is not worth finding out whether it
-	// outlives an epoch.
+	// begun is the history at the time of the snapshot. If an epoch begins before the view is in service, the view is
+	// dropped. Checking whether it survived is not worth the effort.
 	begun     history
 	installed bool
 	shows     Token // what memory shows, once installed
 	next      mark
-	last      Head      // up to where memory is whole
-	asOf      time.Time // of memory, once installed
+	last      Head      // memory is complete up to here
+	asOf      time.Time // Applied.At, once installed
 	replayed  time.Time // see had
-	active    time.Time // when something came last
-	held      time.Time // since when nothing is taken over; zero: it is
-	log       *logWatch // nil: the source cannot wait for it
-	quiet     bool      // the last poll has found nothing, nor anything that is under way
+	active    time.Time // the time of the last activity
+	held      time.Time // when hold began; zero while changes are applied
+	log       *logWatch // nil if the source is not an Awaiter
+	quiet     bool      // the last poll found no change and no open transaction
 }
 
 // follow builds a new view from a snapshot, installs it when it has caught up, and tails until something fails.
@@ -104,7 +104,7 @@ func (f *Feed) follow(ctx context.Context) error {
 		defer t.log.calls.Wait()
 	}
 	for retry := time.Duration(0); ; {
-		at := time.Now() // before the read: what is newer than this may be missing from it
+		at := time.Now() // before the read, because the page may lack later commits
 		f.polls.Inc()
 		page, err := f.page(ctx, t.cursor)
 		switch {
@@ -113,10 +113,10 @@ func (f *Feed) follow(ctx context.Context) error {
 		case errors.Is(err, ErrPruned):
 			return &resyncError{kind: resyncPruned, err: fmt.Errorf("follow the changes: %w", err)}
 		case err != nil:
-			// The place in the feed is still good: go on from it, without another snapshot.
+			// The cursor is still valid, so continue from it without a new snapshot.
 			f.fallBack(ctx)
 			f.fail(err, false, "the feed cannot read changes; memory stays as it is until it can")
-			// A fifth of the time that the database was away: reads with a token wait for what was missed, and not for ever.
+			// Wait about a fifth of the outage so far. Reads with a token need the missed changes, and they time out.
 			retry = min(max(retry*5/4, 50*time.Millisecond), 2*time.Second)
 			sleep(ctx, retry)
 			continue
@@ -133,11 +133,11 @@ func (f *Feed) follow(ctx context.Context) error {
 	}
 }
 
-// maxSlowed is the longest pause after a poll that took long: a server that is busy is asked less often.
+// maxSlowed is the longest pause after a slow poll. The pause makes the feed poll a busy server less often.
 const maxSlowed = 10 * time.Millisecond
 
-// await blocks until the next poll: for wait, or less when there is something new. While all is quiet it is for as long as the log
-// does not move. took is the time that the last poll took.
+// await blocks until the next poll is due: after wait, or sooner if there is something new. A quiet feed waits instead
+// until the WAL moves, up to idlePoll. took is the duration of the last poll.
 func (t *tail) await(ctx context.Context, wait, took time.Duration) {
 	since := time.Now()
 	pause := min(10*took, maxSlowed)
@@ -173,7 +173,7 @@ func (t *tail) await(ctx context.Context, wait, took time.Duration) {
 				soon()
 			case m.err == nil:
 				moved = t.log.next(ctx)
-			default: // by the clock, then
+			default: // fall back to the timer
 				moved = nil
 				timer.Reset(wait - time.Since(since))
 			}
@@ -183,10 +183,10 @@ func (t *tail) await(ctx context.Context, wait, took time.Duration) {
 	}
 }
 
-// holdPoll is the wait between polls while it is not known whether what comes may be taken over.
+// holdPoll is the wait between polls while it is unknown whether changes may be applied.
 const holdPoll = 20 * time.Millisecond
 
-// take applies a page that was asked for at a time, and returns how long to wait for the next one.
+// take applies a page and returns how long to wait for the next one. at is when the page was requested.
 func (t *tail) take(ctx context.Context, page Page, at time.Time) (wait time.Duration, err error) {
 	f := t.feed
 	f.headLSN.Store(page.Head.LSN)
@@ -227,11 +227,12 @@ func (t *tail) take(ctx context.Context, page Page, at time.Time) (wait time.Dur
 	return f.cfg.pace(time.Since(t.active)), nil
 }
 
-// maxAhead is how far a change may be dated into the future of this node's clock without a word.
+// maxAhead is how far a change may be dated in this node's future without a warning.
 const maxAhead = time.Second
 
-// compareClocks says so when changes begin to be dated into this node's future, by the clock of the node that wrote them. It
-// is the only clock of another node that is seen here, and it tells in one direction only; that node sees the other one.
+// compareClocks warns when changes start to be dated in this node's future. Their dates come from the writing node's
+// clock, the only other node's clock that the feed sees. It detects skew in one direction only. The other node detects
+// the opposite one.
 func (f *Feed) compareClocks(dated, now time.Time) {
 	ahead := dated.Sub(now)
 	if off := ahead > maxAhead; off != f.dated && (off || ahead < maxAhead/2) {
@@ -246,15 +247,16 @@ func (f *Feed) compareClocks(dated, now time.Time) {
 	}
 }
 
-// hold takes nothing over. Where an epoch forked is known soon after it has begun; if not, or if the database stays on the
-// wrong side of a fork, something has to be done.
+// hold is called for a page that must not be applied. An epoch's fork is normally known soon after the epoch begins. If
+// it is still unknown after LineageWait, hold resyncs. If the database is still on the wrong side of a fork, hold
+// reports a failure.
 func (t *tail) hold(ctx context.Context, v verdict, reason string) error {
 	f := t.feed
 	switch {
 	case t.held.IsZero():
 		t.held = time.Now()
 	case time.Since(t.held) < f.cfg.LineageWait:
-	case v == verdictWait: // a snapshot is of the database's epoch, wherever that began
+	case v == verdictWait: // a snapshot belongs to the database's epoch, wherever that forked
 		return &resyncError{kind: resyncHistory, err: errors.New(reason)}
 	default:
 		f.fallBack(ctx)
@@ -263,12 +265,12 @@ func (t *tail) hold(ctx context.Context, v verdict, reason string) error {
 	return nil
 }
 
-// advance moves the applied position to the end of what the head covers. The database had all that was committed at a time.
+// advance moves the applied position to the head's horizon. The database had every commit up to the time at.
 func (t *tail) advance(head Head, at time.Time) {
 	f := t.feed
 	if head.Horizon >= t.next.xmax {
 		if !t.installed {
-			t.shows = head.end() // of the snapshot's rows it is not known which changes made them
+			t.shows = head.end() // it is unknown which changes produced the snapshot's rows
 			f.cover(t.shows, t.shows)
 			f.target.Install(t.view)
 			t.installed = true
@@ -293,8 +295,8 @@ func (t *tail) advance(head Head, at time.Time) {
 	}
 }
 
-// pace is how long to wait for the next poll after nothing has come for a while: MinPoll for a second, twice that for a
-// minute, and after that a six thousandth of the while.
+// pace returns the wait before the next poll. It is MinPoll during the first second of silence, twice that up to a
+// minute, and silence/6000 after that. MaxPoll caps it.
 func (c *FeedConfig) pace(silence time.Duration) time.Duration {
 	if silence < time.Second {
 		return min(c.MinPoll, c.MaxPoll)
@@ -308,7 +310,7 @@ func (f *Feed) page(ctx context.Context, after Cursor) (Page, error) {
 	return f.source.Changes(ctx, after, f.cfg.Chunk)
 }
 
-// measure keeps the lag in bytes, beside the polls so that it never holds them up.
+// measure tracks the lag in bytes. It runs beside the polls, so it never delays them.
 func (f *Feed) measure(ctx context.Context, source Lagger) {
 	for ctx.Err() == nil {
 		reading, cancel := context.WithTimeout(ctx, f.cfg.ReadTimeout)
@@ -323,7 +325,7 @@ func (f *Feed) measure(ctx context.Context, source Lagger) {
 	}
 }
 
-// lagBytes is from memory to the newest log position that the local database has heard of, or -1.
+// lagBytes returns the distance from memory to the newest WAL that the local database has received, or -1.
 func (f *Feed) lagBytes() float64 {
 	a, head, unreplayed := f.applied.Load(), f.headLSN.Load(), f.unreplayed.Load()
 	if a == nil || unreplayed < 0 {
@@ -332,7 +334,7 @@ func (f *Feed) lagBytes() float64 {
 	return float64(head-min(a.Token.LSN, head)) + float64(unreplayed)
 }
 
-// fail sets what Failure tells. It logs the first error of a run of them, and where again is set also this one.
+// fail sets the text that Failure returns. It logs only the first error of a series, unless again is set.
 func (f *Feed) fail(err error, again bool, consequence string) {
 	if first := f.note(err.Error()); first || again {
 		f.cfg.Log.Error(consequence, "err", err)

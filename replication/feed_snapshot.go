@@ -13,12 +13,12 @@ import (
 	"github.com/shortline/shortline"
 )
 
-// Fallback loads rows and keys that were kept from an earlier life of the node into a new view, and says what they are. It
-// does not call Built. After an error the view is thrown away.
+// Fallback fills a new view with rows and keys that an earlier run of the node saved, and describes them. It does not
+// call Built. After an error the view is discarded.
 type Fallback func(ctx context.Context, to View) (SnapshotInfo, error)
 
-// snapshot reads all rows and keys into a new view. The changes after its cursor, taken before the first chunk, make the
-// view whole once the horizon has reached the mark, taken after the last chunk.
+// snapshot reads all rows and keys into a new view. It takes the cursor before the first chunk, and the mark after the
+// last. The changes after the cursor complete the view once the horizon reaches the mark.
 func (f *Feed) snapshot(ctx context.Context) (*tail, error) {
 	start := time.Now()
 	f.snapshots.Inc()
@@ -42,20 +42,19 @@ func (f *Feed) snapshot(ctx context.Context) (*tail, error) {
 	}
 	if db.Follows {
 		s.whole.at = earlier(db.Replayed, s.whole.at)
-		if f.applied.Load() == nil { // or the first answers would be said to be as old as the last commit
+		if f.applied.Load() == nil { // otherwise the first answers would look as old as the last commit
 			f.ask(ctx)
 		}
 	}
 	f.cfg.Log.Info("snapshot loaded", "stores", s.rows, "keys", s.keys, "seconds", time.Since(start).Seconds())
 	return &tail{
 		feed: f, view: view, history: s.history, begun: s.history, next: s.whole, active: time.Now(),
-		// Changes of the horizon itself are yet to come, and their ids are greater than 0.
+		// The changes of the transaction at the horizon are still to come. Their ids are greater than 0.
 		cursor: Cursor{XID: s.start.Horizon}, replayed: db.Replayed,
 	}, nil
 }
 
-// readTimeout is shorter while there is a fallback to go to, so that a database that only hangs does not keep the node from
-// it.
+// readTimeout is shorter while the fallback is pending, so that a hung database does not delay the fallback.
 func (f *Feed) readTimeout() time.Duration {
 	if f.fallbackPending() {
 		return min(f.cfg.ReadTimeout, f.cfg.FallbackAfter)
@@ -67,8 +66,8 @@ func (f *Feed) fallbackPending() bool {
 	return f.cfg.Fallback != nil && !f.triedFallback && f.applied.Load() == nil
 }
 
-// fallBack puts what the fallback holds in service, if nothing is yet and the database has had its time. It tries once: a
-// file that cannot be used today cannot be used in a second either.
+// fallBack puts the fallback's data in service, if no view is in service after FallbackAfter. It tries only once,
+// because an unusable file stays unusable.
 func (f *Feed) fallBack(ctx context.Context) {
 	if !f.fallbackPending() || time.Since(f.began) < f.cfg.FallbackAfter {
 		return
@@ -93,13 +92,12 @@ func (f *Feed) fallBack(ctx context.Context) {
 	f.target.Install(view)
 	f.local.Store(&info)
 	f.advanceTo(info.Token, info.Token, info.At)
-	f.cfg.Log.Warn("the database cannot be read; the node answers from its local snapshot", "stores", info.Rows,
-		"as_of", info.At,
-		"age_seconds", time.Since(info.At).Seconds())
+	f.cfg.Log.Warn("the database cannot be read; the node answers from its local snapshot",
+		"stores", info.Rows, "as_of", info.At, "age_seconds", time.Since(info.At).Seconds())
 }
 
-// scanConfig says how to read a snapshot; timeout bounds one read. So many readers read parts of it at once (1). With gentle
-// set, a reader rests after each chunk for as long as reading it took.
+// scanConfig says how to read a snapshot. timeout bounds one read. readers is how many parts are read at once (default
+// 1). If gentle is set, a reader sleeps after each chunk for as long as the read took.
 type scanConfig struct {
 	source  Source
 	chunk   int
@@ -119,26 +117,26 @@ func lineageNow(fn func() Lineage) *Lineage {
 	return &l
 }
 
-// scan is one reading of all rows and keys, in chunks, while others write. What it has read at its end holds at least all
-// that had been committed at, the moment before it began.
+// scan reads all rows and keys once, in chunks, while others write. The result has at least every commit up to the time
+// at, just before the scan began.
 type scan struct {
 	scanConfig
 	at         time.Time
 	start      Head
 	rows, keys int
-	looking    chan struct{} // full while one of the readers looks, to whom history and whole belong then
+	looking    chan struct{} // a lock that look holds; it guards history and whole
 	history    history
 	whole      mark // set by read
 }
 
-// mark is a moment before the database's XMax was read: memory holds all that was committed by then once the horizon has
-// reached xmax.
+// mark pairs the database's XMax with a time before it was read. Once the horizon reaches xmax, memory has every commit
+// up to that time.
 type mark struct {
 	xmax uint64
 	at   time.Time
 }
 
-// errHistoryMoved says that a scan began in one history and went on in another; only a new one helps.
+// errHistoryMoved means that the history changed during a scan. The scan must start over.
 var errHistoryMoved = errors.New("the history changed while the snapshot was read")
 
 func beginScan(ctx context.Context, cfg scanConfig) (*scan, error) {
@@ -155,8 +153,8 @@ func beginScan(ctx context.Context, cfg scanConfig) (*scan, error) {
 	return s, nil
 }
 
-// read hands over the rows and the keys, calls built, and sets the mark. Rows come in the order of their ids where there is
-// one reader; the calls never overlap.
+// read delivers the rows and keys, calls built, and sets the mark. With one reader, rows come in id order. The calls
+// never overlap.
 func (s *scan) read(
 	ctx context.Context, load func([]Row) error, loadKeys func([]shortline.Key) error, built func(),
 ) error {
@@ -193,13 +191,13 @@ func (s *scan) splits(ctx context.Context) ([]shortline.StoreID, error) {
 	return append(splits, more...), err
 }
 
-// chunk is what a reader has read; last of its part.
+// chunk is the result of one read. last marks the end of a part.
 type chunk struct {
 	rows []Row
 	last bool
 }
 
-// parts reads the parts that begin after the ids, all at once, and takes what comes.
+// parts reads all parts concurrently and loads their chunks as they arrive.
 func (s *scan) parts(ctx context.Context, splits []shortline.StoreID, load func([]Row) error) error {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
@@ -240,8 +238,8 @@ func (s *scan) part(ctx context.Context, from, until shortline.StoreID, to chan<
 			return err
 		}
 		took := time.Since(began)
-		// One look after each chunk and not one at the end: the database may be rewound halfway, and then the position that
-		// it had while the chunk was read is known to nobody else.
+		// Check after each chunk, not just at the end. If the database is rewound halfway, nothing else records its
+		// position at the time of this chunk.
 		if err := s.look(ctx); err != nil {
 			return err
 		}
@@ -263,8 +261,8 @@ func (s *scan) part(ctx context.Context, from, until shortline.StoreID, to chan<
 	return nil
 }
 
-// look reads how far the database is and checks that it is still the one that the scan began with. Readers take turns: what is
-// read later must not be judged earlier.
+// look reads the database's head and checks that the history has not changed since the scan began. Readers take turns,
+// so that heads are judged in the order in which they were read.
 func (s *scan) look(ctx context.Context) error {
 	select {
 	case s.looking <- struct{}{}:

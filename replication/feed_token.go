@@ -9,7 +9,7 @@ import (
 	"github.com/shortline/shortline/internal/span"
 )
 
-// newest is how far the primary is.
+// newest reads the primary's position.
 func (f *Feed) newest(ctx context.Context) (Head, error) {
 	head := f.cfg.PrimaryHead
 	if head == nil {
@@ -25,15 +25,15 @@ func (f *Feed) newest(ctx context.Context) (Head, error) {
 	return h, nil
 }
 
-// latestPause is the time between two attempts to learn how far the primary is.
+// latestPause is the time between two attempts to read the primary's position.
 const latestPause = 50 * time.Millisecond
 
-// ErrBehind says that memory did not come to what was asked for in the time given, although the primary could be asked.
+// ErrBehind means that memory did not reach the requested position in time, although the primary was reachable.
 var ErrBehind = errors.New("memory has not caught up")
 
-// Latest blocks until memory holds everything that had been committed when it was called: what a strong read waits for. Once it
-// is known how far that is, it waits no longer than within; the error is then ErrBehind. While nobody may speak for the primary,
-// it waits for somebody who may; then the error is the last that was met, and wraps ErrNotPrimary.
+// Latest blocks until memory has everything that was committed before the call. Strong reads use it. Once the primary's
+// position is known, Latest waits up to within and then returns ErrBehind. While nobody may speak for the primary, it
+// retries until ctx ends. It then returns the last error, which wraps ErrNotPrimary.
 func (f *Feed) Latest(ctx context.Context, within time.Duration) error {
 	for {
 		head, err := f.heads.get(ctx)
@@ -42,7 +42,7 @@ func (f *Feed) Latest(ctx context.Context, within time.Duration) error {
 			if !errors.Is(err, ErrTokenLost) {
 				return err
 			}
-			continue // an epoch has begun meanwhile: what counts is how far it is
+			continue // a new epoch has begun, so ask for its position
 		}
 		if !errors.Is(err, ErrNotPrimary) {
 			return err
@@ -53,10 +53,11 @@ func (f *Feed) Latest(ctx context.Context, within time.Duration) error {
 	}
 }
 
-// Settle blocks until memory holds what the token stands for, or returns ErrTokenLost once it is known that it never will. A
-// node that lacks a token is usually just behind; only if it stays so the primary is asked. It waits no longer than within from
-// the last time that the primary could not be asked: while the primary moves, the region that a node follows does too. The
-// error is then ErrBehind, or that of ctx, which bounds everything.
+// Settle blocks until memory satisfies the token. It returns ErrTokenLost once it knows that this will never happen. A
+// node is usually just behind, so Settle asks the primary only if the token stays unsatisfied.
+//
+// Settle returns ErrBehind after the duration within. That limit restarts whenever the primary cannot be asked, because
+// a move of the primary also changes the region that this node follows. If ctx ends first, Settle returns its error.
 func (f *Feed) Settle(ctx context.Context, t Token, within time.Duration) error {
 	if span.Of(ctx) == nil {
 		return f.settle(ctx, t, within)
@@ -72,7 +73,7 @@ func (f *Feed) settle(ctx context.Context, t Token, within time.Duration) error 
 	ask, limit := time.NewTimer(patience), time.NewTimer(within)
 	defer ask.Stop()
 	defer limit.Stop()
-	var answer chan error // of the question under way; nil: none is
+	var answer chan error // the result of the running Judge; nil if none is running
 	for {
 		f.mu.Lock()
 		advance := f.advance
@@ -85,14 +86,15 @@ func (f *Feed) settle(ctx context.Context, t Token, within time.Duration) error 
 			if done, err := f.settleFormer(ctx, &t, a.Token.Epoch); done || err != nil {
 				return err
 			}
-			continue // it is of the running epoch now
+			continue // t now belongs to the current epoch
 		}
 		f.Poke()
 		select {
 		case <-advance:
 		case <-ask.C:
 			answer = make(chan error, 1)
-			go func(answer chan error) { answer <- f.Judge(ctx, t) }(answer) // for no longer than a read may take; waited for or not
+			// This goroutine may outlive settle. The read timeout bounds it.
+			go func(answer chan error) { answer <- f.Judge(ctx, t) }(answer)
 		case err := <-answer:
 			answer, patience = nil, max(2*patience, time.Second)
 			switch {
@@ -108,7 +110,7 @@ func (f *Feed) settle(ctx context.Context, t Token, within time.Duration) error 
 			if answer == nil {
 				return ErrBehind
 			}
-			limit.Reset(within) // nobody has answered in all that time
+			limit.Reset(within) // the primary has not answered yet
 		case <-ctx.Done():
 			return ctx.Err()
 		}
@@ -118,8 +120,8 @@ func (f *Feed) settle(ctx context.Context, t Token, within time.Duration) error 
 // formerPause is the time between two attempts to find the change row of a token.
 const formerPause = 50 * time.Millisecond
 
-// settleFormer is for a token of a former epoch of which the fork does not tell whether it outlived it: only its change row does.
-// Where that is there, the token becomes one of the running epoch. done says that it is lost.
+// settleFormer handles a token of an older epoch when the fork does not prove that it survived. Only its change row can
+// prove that. If the row exists, the token moves to the current epoch. done is true if the token is lost or ctx ended.
 func (f *Feed) settleFormer(ctx context.Context, t *Token, epoch uint64) (done bool, err error) {
 	w, ok := f.source.(Witness)
 	if !ok {
@@ -134,18 +136,18 @@ func (f *Feed) settleFormer(ctx context.Context, t *Token, epoch uint64) (done b
 			*t = Token{Epoch: epoch, XID: t.XID}
 			return false, nil
 		}
-		// The database is being moved, or does not answer: which does not make the token a lost one.
+		// The database is being moved or does not answer. That does not mean that the token is lost.
 		if sleep(ctx, formerPause); ctx.Err() != nil {
 			return true, fmt.Errorf("look for the transaction of a token: %w", err)
 		}
 	}
 }
 
-// Judge tells what a token that is not satisfied yet means: nil if it only has to be waited for, ErrTokenLost if the primary
-// itself has not come that far, so that nobody ever acknowledged it.
+// Judge asks the primary about an unsatisfied token. It returns nil if the caller only has to wait. It returns
+// ErrTokenLost if even the primary has not reached the token, so that nobody ever acknowledged it.
 //
-// The number of a transaction does not tell that alone: a standby shows one that the primary still holds back until enough
-// standbys have it. But no standby is ahead of the primary's log.
+// The xid alone cannot decide this. A standby may show a transaction that the primary still hides while it waits for
+// the quorum. But no standby is ahead of the primary's WAL.
 func (f *Feed) Judge(ctx context.Context, t Token) error {
 	head, err := f.heads.get(ctx)
 	if err != nil {
@@ -158,16 +160,17 @@ func (f *Feed) Judge(ctx context.Context, t Token) error {
 	return nil
 }
 
-// headReads shares reads of the primary's head among those who want one at the same time. Each gets one that began after its call.
+// headReads lets concurrent callers share a read of the primary's head. Each caller gets a read that began after its
+// call.
 type headReads struct {
 	read    func(context.Context) (Head, error)
 	timeout time.Duration
-	turn    chan struct{}  // holds one while a read is under way
-	next    chan *headRead // holds the read that has not begun yet, nil where there is none
+	turn    chan struct{}  // full while a read runs
+	next    chan *headRead // holds the read that has not begun yet, or nil
 }
 
 type headRead struct {
-	done chan struct{} // closed when the rest is set
+	done chan struct{} // closed once head and err are set
 	head Head
 	err  error
 }
@@ -178,8 +181,8 @@ func (h *headReads) init(read func(context.Context) (Head, error), timeout time.
 	h.next <- nil
 }
 
-// get returns the head as of some moment after the call. Of several callers one reads, for no longer than the timeout, and
-// whether it is still interested or not.
+// get returns the head as of some moment after the call. One caller reads for all. It continues up to the timeout, even
+// if its own context ends.
 func (h *headReads) get(ctx context.Context) (Head, error) {
 	r := <-h.next
 	leads := r == nil
@@ -197,7 +200,7 @@ func (h *headReads) get(ctx context.Context) (Head, error) {
 	}
 	h.turn <- struct{}{}
 	<-h.next
-	h.next <- nil // whoever calls from here on gets the next one
+	h.next <- nil // later callers get the next read
 	own, cancel := context.WithTimeout(context.WithoutCancel(ctx), h.timeout)
 	r.head, r.err = h.read(own)
 	cancel()

@@ -12,17 +12,17 @@ import (
 	"github.com/shortline/shortline/internal/span"
 )
 
-// tracedWaits are the waits for the feed that belong to traces, so that what they wait for becomes part of these, too.
+// tracedWaits tracks the traced requests that wait for the feed. Applying their changes then appears in their traces.
 type tracedWaits struct {
-	n  atomic.Int32 // of waits: the feed looks no further while there is none
+	n  atomic.Int32 // the number of waits; at 0 the feed skips the lock
 	mu sync.Mutex
 	of map[trace.Span]Token // guarded by mu
 }
 
-// maxTracedWaits bounds how many waits one application is linked to.
+// maxTracedWaits bounds how many waits one "apply changes" span links to.
 const maxTracedWaits = 64
 
-// begin notes a wait. end is called with what came of it.
+// begin registers a wait. Call end with its result.
 func (w *tracedWaits) begin(ctx context.Context, t Token) (end func(error)) {
 	_, s := span.Begin(ctx, "wait for the feed", trace.SpanKindInternal)
 	if !s.IsRecording() {

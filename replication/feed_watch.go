@@ -6,20 +6,20 @@ import (
 	"time"
 )
 
-// Awaiter is a Source that can wait, where its log is, for that to move: this costs far less than asking for changes again
-// and again.
+// Awaiter is a Source that can wait inside the database for the WAL to move. That is much cheaper than polling for
+// changes.
 type Awaiter interface {
-	// Await returns the position of the log once that is another one than before, or after about d. The log has moved by the time
-	// that a change can be seen. What a position is counted in is the source's affair; 0 is none.
+	// Await returns the WAL position as soon as it differs from before, or after about d. The WAL has always moved by
+	// the time a change is visible. The source chooses the unit, and 0 means no position.
 	Await(ctx context.Context, before uint64, d time.Duration) (uint64, error)
 }
 
-// logWatch has a source wait for its log to move, in one call at a time. A call is never given up, which would cost a connection: who
-// has no time for it leaves it to the next one.
+// logWatch runs one Await call at a time. It never cancels a call, because that would close a connection. If a waiter
+// leaves early, the next waiter takes over the call.
 type logWatch struct {
 	source Awaiter
-	at     uint64       // the log's position, by the last call
-	call   chan logMove // holds one; nil: no call is under way
+	at     uint64       // the WAL position from the last call
+	call   chan logMove // capacity 1; nil if no call is running
 	calls  sync.WaitGroup
 }
 
@@ -28,11 +28,11 @@ type logMove struct {
 	err error
 }
 
-// idlePoll is the wait between polls while the log does not move. It bounds a call, too, since that keeps a vacuum from what the call
-// could still see.
+// idlePoll is the wait between polls while the WAL does not move. It also bounds an Await call, because vacuum cannot
+// remove rows that the call could still see.
 const idlePoll = 250 * time.Millisecond
 
-// next returns where the call under way will tell how it ended, which done is to be told.
+// next starts a call if none is running, and returns the channel for its result. Pass the result to done.
 func (w *logWatch) next(ctx context.Context) <-chan logMove {
 	if w.call == nil {
 		call, before := make(chan logMove, 1), w.at
@@ -45,7 +45,7 @@ func (w *logWatch) next(ctx context.Context) <-chan logMove {
 	return w.call
 }
 
-// done tells whether the log has moved.
+// done ends a call and reports whether the WAL has moved.
 func (w *logWatch) done(m logMove) bool {
 	w.call = nil
 	if m.err != nil || m.at == w.at {

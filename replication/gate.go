@@ -1,15 +1,15 @@
 package replication
 
-// Gate tells whether writes may be acknowledged at the moment: the lease of the region that is the primary. A Committer of a
-// database that several regions may write to asks it before it touches anything, again right before COMMIT, and once more
-// after COMMIT and before the answer. What was committed and may not be acknowledged any more is ErrOutcomeUnknown.
+// Gate represents the primary region's lease: it says whether writes may be acknowledged now. With several regions, a
+// Committer checks it three times: before it touches anything, right before COMMIT, and between COMMIT and the answer.
+// A committed write that may no longer be acknowledged gets ErrOutcomeUnknown.
 type Gate interface {
-	// Check returns the epoch in which writes may be acknowledged now; 0 stands for whatever epoch the database is in. The
-	// error wraps ErrNotPrimary and says why they may not. It is called for every transaction and must not block.
+	// Check returns the epoch in which writes may be acknowledged now. Zero means the database's current epoch. An
+	// error wraps ErrNotPrimary and gives the reason. Check is called for every transaction and must not block.
 	Check() (epoch uint64, err error)
 }
 
-// GateFunc is a function that is a Gate.
+// GateFunc adapts a function to Gate.
 type GateFunc func() (epoch uint64, err error)
 
 // Check implements Gate.

@@ -5,29 +5,29 @@ import (
 	"math"
 )
 
-// Lineage names the history that counts: the newest epoch, and where it left the history of the epoch before. The number
-// of a timeline is not enough, for two servers that were cut off from each other may choose the same.
+// Lineage names the history that counts: the newest epoch, and where it forked from the previous one. A timeline number
+// is not enough, because two partitioned servers may choose the same one.
 type Lineage struct {
-	// Epoch is the newest that has begun; 0 says that nothing is known yet.
+	// Epoch is the newest epoch that has begun, or 0 if nothing is known yet.
 	Epoch uint64
-	// Fork is the log position up to which the former epoch's history belongs to this one; what was written there past it is
-	// lost. NoFork where the epoch goes on from all there was.
+	// Fork is the WAL position up to which this epoch keeps the previous epoch's history. Old writes past it are lost.
+	// It is NoFork if the epoch keeps everything.
 	Fork uint64
 }
 
 // NoFork is the Fork of an epoch that lost nothing.
 const NoFork = math.MaxUint64
 
-// excludes tells whether a database may hold what the lineage has left behind: it has not come to the newest epoch and is
-// past the fork, or so far back that a fork in between is not known any more.
+// excludes reports whether a database may hold writes that the lineage has lost. Such a database is in an older epoch.
+// It is either past the fork, or so far behind that a fork in between is no longer known.
 func (l Lineage) excludes(epoch, lsn uint64) bool {
 	return epoch < l.Epoch && (lsn > l.Fork || epoch+1 < l.Epoch)
 }
 
-// Forks are the lineages of all epochs since one, as far as they are known, in any order.
+// Forks lists the known lineages from some epoch on, in any order.
 type Forks []Lineage
 
-// Lineage is the newest.
+// Lineage returns the newest lineage.
 func (f Forks) Lineage() (newest Lineage) {
 	for _, l := range f {
 		if l.Epoch > newest.Epoch {
@@ -37,8 +37,8 @@ func (f Forks) Lineage() (newest Lineage) {
 	return newest
 }
 
-// ForkOf returns the log position up to which what was written in the epoch belongs to the history that counts: the lowest
-// fork of all later epochs. known is false where the epoch after it is not among f, so that it may have forked anywhere.
+// ForkOf returns the WAL position up to which the epoch's writes survive. That is the lowest fork of all later epochs.
+// known is false if f lacks the next epoch, which may then have forked anywhere.
 func (f Forks) ForkOf(epoch uint64) (lsn uint64, known bool) {
 	lsn, known = NoFork, epoch >= f.Lineage().Epoch
 	for _, l := range f {
@@ -50,16 +50,16 @@ func (f Forks) ForkOf(epoch uint64) (lsn uint64, known bool) {
 	return lsn, known
 }
 
-// history is what has been seen of the history that a view, or a file, was read from. It is a value; judge moves it on.
+// history tracks which database history a view or a file was read from. It is a value type, and judge advances it.
 type history struct {
-	// forks says that there are lineages at all.
+	// forks is true if lineages are in use.
 	forks bool
-	// known is the newest epoch of which is known that everything read so far belongs to its history.
+	// known is the newest epoch whose history is known to contain everything read so far.
 	known uint64
-	// epoch and lsn are those of the last look at the database; lsn is an upper bound of all that was read. horizon is the
-	// greatest that was seen.
+	// epoch and lsn come from the last accepted head. lsn is an upper bound of everything read. horizon is the greatest
+	// horizon seen.
 	epoch, lsn, horizon uint64
-	// server is the run of the server from which all has been read since the epoch began, 0 where that was more than one.
+	// server is the server run that answered all reads since the epoch began. It is 0 if there were several.
 	server uint64
 }
 
@@ -67,14 +67,14 @@ type history struct {
 type verdict uint8
 
 const (
-	verdictFollow verdict = iota // it belongs to the history that memory is of: go on
-	verdictWait                  // it cannot be told yet: take nothing over, look again
-	verdictLost                  // the database holds what the lineage has left behind: take nothing over until it is rewound
-	verdictResync                // memory may hold what is in no history any more: read everything anew
+	verdictFollow verdict = iota // it continues memory's history: apply it
+	verdictWait                  // undecided: apply nothing and poll again
+	verdictLost                  // the database holds lost writes: apply nothing until it is rewound
+	verdictResync                // memory may hold lost writes: resync
 )
 
-// beginHistory is for a reader that starts anew, so all it reads is of the database's own epoch; l is nil where history
-// never forks. The verdict is to follow, or that the database must not be read.
+// beginHistory starts the history of a new reader, so everything it reads belongs to the database's own epoch. l is nil
+// if history never forks. The verdict is verdictFollow, or verdictLost if the database must not be read.
 func beginHistory(head Head, l *Lineage) (history, verdict, string) {
 	h := history{epoch: head.Epoch, lsn: head.LSN, horizon: head.Horizon, server: head.Server}
 	if l == nil {
@@ -87,13 +87,13 @@ func beginHistory(head Head, l *Lineage) (history, verdict, string) {
 	return h, verdictFollow, ""
 }
 
-// judge looks at a head that was read together with some changes or after a chunk of a snapshot, and at the lineage of a
-// moment after that, and tells whether they may be taken over. It notes the head only if they may.
+// judge decides whether some changes, or a snapshot chunk, may be applied. head was read together with the changes, or
+// after the chunk. l was read after head. judge records the head only if the verdict is to follow.
 func (h *history) judge(head Head, l *Lineage) (verdict, string) {
-	// The same server that goes on: what it had, it has. Its position may seem to go back at a promotion, for the end of a log that
-	// was received and is no whole record is dropped.
+	// A server that kept running has lost nothing. Its position may still seem to go back at a promotion, which drops
+	// an incomplete record at the end of the received WAL.
 	same := head.Server != 0 && head.Server == h.server
-	switch { // what the head alone gives away, also where nobody knows of forks
+	switch { // these checks need only the head, so they also work without lineages
 	case head.Epoch < h.epoch:
 		return verdictResync, fmt.Sprintf("the database went back from epoch %d to epoch %d", h.epoch, head.Epoch)
 	case head.XMax < h.horizon:
@@ -109,7 +109,7 @@ func (h *history) judge(head Head, l *Lineage) (verdict, string) {
 		case reason == "":
 		case !same:
 			return verdictResync, reason
-		case head.Epoch == l.Epoch: // it has come to the new epoch as it is, so nothing of what it showed was lost
+		case head.Epoch == l.Epoch: // it entered the new epoch without a restart, so it lost nothing
 			h.known = l.Epoch
 		}
 		switch {
@@ -121,7 +121,7 @@ func (h *history) judge(head Head, l *Lineage) (verdict, string) {
 		}
 	}
 	if head.Epoch > h.epoch {
-		h.server = head.Server // what was read before is of this epoch's history, whatever server had it
+		h.server = head.Server // earlier reads belong to this epoch's history, whichever server answered
 	} else if !same {
 		h.server = 0
 	}
@@ -129,8 +129,8 @@ func (h *history) judge(head Head, l *Lineage) (verdict, string) {
 	return verdictFollow, ""
 }
 
-// adopt takes a newer lineage over, unless what was read may be past its fork; then it says why not. An older one is what a
-// control plane that is just starting may tell: it changes nothing.
+// adopt accepts a newer lineage. If earlier reads may be past its fork, adopt refuses and returns the reason. It
+// ignores an older lineage, which a control plane may report while it starts.
 func (h *history) adopt(l Lineage) (reason string) {
 	switch {
 	case l.Epoch <= h.known:
@@ -144,7 +144,7 @@ func (h *history) adopt(l Lineage) (reason string) {
 	return ""
 }
 
-// same tells whether neither the epoch nor the lineage has moved on since o.
+// same reports whether the epoch and the lineage are unchanged since o.
 func (h history) same(o history) bool { return h.epoch == o.epoch && h.known == o.known }
 
 func lostReason(head Head, l Lineage) string {

@@ -19,17 +19,23 @@ import (
 	"github.com/shortline/shortline"
 )
 
-// A local snapshot is a file of all rows and keys from which a node can start while its database is down.
+// A local snapshot is a file of all rows and keys. A node can start from it while its database is down.
 //
-// It begins with a magic text and the version. Then come blocks: kind (1 byte), length unpacked and packed (4 bytes each, little
-// endian), the packed bytes, and a CRC-32C of the file from its beginning to here, so that a block that is damaged, missing or
-// out of place shows at the latest with the next one. The bytes are zstd of lines of JSON. The first block says what the
-// file is, the last one how much must have come before; a file without it is cut off.
+// The file begins with a magic text and the version. Blocks follow, each with:
+//
+//   - its kind (1 byte)
+//   - its uncompressed and compressed lengths (4 bytes each, little endian)
+//   - lines of JSON, compressed with zstd
+//   - a CRC-32C of the whole file up to this point
+//
+// So a damaged, missing or misplaced block is detected by the next block at the latest. The first block describes the
+// file. The last one counts the rows and keys, and a file without it is truncated.
 const (
 	fileMagic   = "shortline snapshot\n"
 	fileVersion = 1
 
-	// blockBytes is where a block ends, maxBlockBytes what a reader takes at most: a store in JSON is far smaller.
+	// blockBytes is the size at which a writer ends a block. maxBlockBytes is the most that a reader accepts. One store
+	// in JSON is far smaller.
 	blockBytes    = 1 << 20
 	maxBlockBytes = 2 << 20
 )
@@ -43,19 +49,20 @@ const (
 
 var crcTable = crc32.MakeTable(crc32.Castagnoli)
 
-// SnapshotInfo says what a local snapshot is.
+// SnapshotInfo describes a local snapshot.
 type SnapshotInfo struct {
-	// Deployment names whose rows these are.
+	// Deployment identifies the deployment that the rows belong to.
 	Deployment string
-	// Token: the file holds at least what it stands for. At: it holds all that had been committed by then.
+	// The file has at least what Token covers, and every commit up to At.
 	Token Token
 	At    time.Time
-	// Known is the newest epoch to whose history the file is known to belong, LSN an upper bound of what is in it.
+	// Known is the newest epoch whose history is known to contain the file's data. LSN is an upper bound of that data.
 	Known, LSN uint64
 	Rows, Keys int
 }
 
-// fileInfo and the types below are the JSON in the file, apart from the types of the program, which may be renamed.
+// fileInfo and the types below define the file's JSON. They are separate from the program's types, which may be
+// renamed.
 type fileInfo struct {
 	Deployment string    `json:"deployment"`
 	Epoch      uint64    `json:"epoch"`
@@ -71,7 +78,7 @@ type fileRow struct {
 	Rev      uint64            `json:"rev"`
 	Queue    *fileQueue        `json:"queue,omitempty"`
 	QueueRev uint64            `json:"qrev,omitempty"`
-	// Notes are there since the second release; what does not know them leaves them out.
+	// Notes were added in the second release. Older programs ignore them.
 	Notes *shortline.LineNotes `json:"notes,omitempty"`
 }
 
@@ -79,7 +86,7 @@ type fileQueue struct {
 	Length int    `json:"n"`
 	At     int64  `json:"at"` // milliseconds since 1970
 	Rev    uint64 `json:"rev"`
-	// LearnedS is that of shortline.Queue.
+	// LearnedS is shortline.Queue.LearnedS.
 	LearnedS float64 `json:"s,omitempty"`
 }
 
@@ -97,21 +104,21 @@ type fileEnd struct {
 
 // SaveConfig says how to save a local snapshot. Only Deployment has to be set.
 type SaveConfig struct {
-	// Deployment names whose rows these are; a node of another deployment refuses the file.
+	// Deployment identifies the deployment that the rows belong to. A node of another deployment refuses the file.
 	Deployment string
-	// Lineage is that of FeedConfig.
+	// Lineage works like FeedConfig.Lineage.
 	Lineage func() Lineage
-	// AsOf tells as of when the source has all that was committed; Feed.Applied knows. Nil, and the zero time: as of now.
+	// AsOf returns the time up to which the source has every commit (see Feed.Applied). Nil or the zero time means now.
 	AsOf func() time.Time
-	// Chunk is how many rows are read at a time (1,000), ReadTimeout bounds one read (10 s).
+	// Chunk is how many rows are read at a time (default 1,000). ReadTimeout bounds one read (default 10 s).
 	Chunk       int
 	ReadTimeout time.Duration
-	// Gentle rests after each chunk for as long as reading it took, so that a save takes at most half of one connection.
+	// Gentle sleeps after each chunk for as long as the read took, so a save uses at most half of one connection.
 	Gentle bool
 }
 
-// SaveSnapshot writes a local snapshot of the source to path. It replaces what is there only once the new file is complete
-// and on disk, and needs memory for a chunk or two, however many rows there are. One may run for a path at a time.
+// SaveSnapshot writes a local snapshot of the source to path. It replaces the old file only when the new one is
+// complete and on disk. It needs memory for only one or two chunks. Calls for the same path must not overlap.
 func SaveSnapshot(ctx context.Context, source Source, path string, cfg SaveConfig) (SnapshotInfo, error) {
 	cfg.Chunk = cmp.Or(cfg.Chunk, 1000)
 	cfg.ReadTimeout = cmp.Or(cfg.ReadTimeout, 10*time.Second)
@@ -218,14 +225,14 @@ func newBlockWriter(to io.Writer) (*blockWriter, error) {
 
 func (w *blockWriter) close() { _ = w.pack.Close() } // it only frees memory: EncodeAll leaves nothing behind
 
-// write keeps the checksum of all that was written.
+// write writes b and updates the running checksum.
 func (w *blockWriter) write(b []byte) error {
 	w.crc = crc32.Update(w.crc, crcTable, b)
 	_, err := w.to.Write(b)
 	return err
 }
 
-// add puts a line into the block, and begins another block where the kind changes or the block is full.
+// add appends a line. It starts a new block first if the kind changes or the block is full.
 func (w *blockWriter) add(kind byte, line any) error {
 	text, err := json.Marshal(line)
 	if err != nil {
@@ -265,10 +272,10 @@ func (w *blockWriter) flush() error {
 	return w.to.Flush()
 }
 
-// replaceFile puts what fill writes in the place of path, all or nothing, also when the power fails. The file is for its
-// owner only, for it holds hashes of API keys.
+// replaceFile atomically replaces path with what fill writes, even if the power fails. Only the owner can read the
+// file, because it holds hashes of API keys.
 func replaceFile(path string, fill func(io.Writer) error) (err error) {
-	temp := path + ".new" // one name, so that what a crash leaves behind is overwritten by the next save
+	temp := path + ".new" // a fixed name, so the next save overwrites what a crash left behind
 	file, err := os.OpenFile(temp, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
 	if err != nil {
 		return err

@@ -14,22 +14,22 @@ import (
 // SnapshotKeeperConfig sets up a SnapshotKeeper. Path and Save.Deployment have to be set.
 type SnapshotKeeperConfig struct {
 	Path string
-	// Save is how saves are made; they are gentle, except for the last one.
+	// Save configures the saves. All but the last one are gentle.
 	Save SaveConfig
-	// Every is the time between two saves (15 min, a tenth more or less, so that nodes do not fall into step). The first one
-	// is made after FirstAfter (1 min).
+	// Every is the time between two saves (default 15 min). It has 10% jitter, so that nodes do not save together. The
+	// first save comes after FirstAfter (default 1 min).
 	Every, FirstAfter time.Duration
-	// StopTimeout bounds the save at the end (10 s). If it does not suffice the former file stays.
+	// StopTimeout bounds the final save (default 10 s). After a timeout, the previous file stays.
 	StopTimeout time.Duration
 	Log         *slog.Logger
 	Registerer  prometheus.Registerer
 }
 
-// SnapshotKeeper saves the local snapshot of a node now and then, and when the node stops.
+// SnapshotKeeper saves a node's local snapshot periodically, and when the node stops.
 type SnapshotKeeper struct {
 	cfg    SnapshotKeeperConfig
 	source Source
-	saved  atomic.Int64 // when, in milliseconds since 1970; 0: not in this life
+	saved  atomic.Int64 // the last save, in milliseconds since 1970; 0: none since the start
 	failed prometheus.Counter
 }
 
@@ -52,8 +52,8 @@ func NewSnapshotKeeper(source Source, cfg SnapshotKeeperConfig) *SnapshotKeeper 
 	return k
 }
 
-// Run saves until ctx ends, then once more, and returns nil. What cannot be saved is logged and tried again at the next
-// time; the former file stays.
+// Run saves periodically until ctx ends, saves once more, and returns nil. A failed save is logged, and the previous
+// file stays until the next attempt.
 func (k *SnapshotKeeper) Run(ctx context.Context) error {
 	wait := k.cfg.FirstAfter
 	for {

@@ -20,15 +20,15 @@ import (
 
 // Errors of local snapshots that cannot be used.
 var (
-	// ErrSnapshotDamaged says that a file is no local snapshot, or not all of one.
+	// ErrSnapshotDamaged means that a file is incomplete or is not a local snapshot.
 	ErrSnapshotDamaged = errors.New("the file is damaged or no local snapshot")
-	// ErrSnapshotVersion says that a file is of a version that this program does not read.
+	// ErrSnapshotVersion means that this program cannot read the file's version.
 	ErrSnapshotVersion = errors.New("the file was written by another version of this program")
-	// ErrSnapshotForeign says that a file is of another deployment.
+	// ErrSnapshotForeign means that a file belongs to another deployment.
 	ErrSnapshotForeign = errors.New("the file is of another deployment")
 )
 
-// FileFallback is the Fallback that reads the local snapshot at path. It refuses that of another deployment.
+// FileFallback returns a Fallback that reads the local snapshot at path. It refuses another deployment's file.
 func FileFallback(path, deployment string) Fallback {
 	return func(ctx context.Context, to View) (info SnapshotInfo, err error) {
 		file, err := os.Open(path)
@@ -43,8 +43,8 @@ func FileFallback(path, deployment string) Fallback {
 	}
 }
 
-// ReadSnapshot loads a local snapshot into a view, in calls of some thousand rows, without Built. What it has loaded by the
-// time of an error is good for nothing. An error other than one of r or ctx wraps ErrSnapshotDamaged, ErrSnapshotVersion or
+// ReadSnapshot loads a local snapshot into a view, up to 1,000 rows a call. It does not call Built. After an error,
+// discard the view. An error comes from r or ctx, or wraps ErrSnapshotDamaged, ErrSnapshotVersion or
 // ErrSnapshotForeign.
 func ReadSnapshot(ctx context.Context, r io.Reader, deployment string, to View) (SnapshotInfo, error) {
 	blocks, err := newBlockReader(r)
@@ -78,7 +78,7 @@ func damaged(format string, args ...any) error {
 	return fmt.Errorf("%w: %s", ErrSnapshotDamaged, fmt.Sprintf(format, args...))
 }
 
-// blockReader takes a file apart into blocks, and returns none whose checksum is wrong.
+// blockReader splits a file into blocks. It never returns a block with a wrong checksum.
 type blockReader struct {
 	from   *bufio.Reader
 	unpack *zstd.Decoder
@@ -110,7 +110,7 @@ func newBlockReader(r io.Reader) (*blockReader, error) {
 	return b, nil
 }
 
-// read fills p and keeps the checksum of all that was read.
+// read fills p and updates the running checksum.
 func (b *blockReader) read(p []byte) error {
 	switch _, err := io.ReadFull(b.from, p); {
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
@@ -122,7 +122,7 @@ func (b *blockReader) read(p []byte) error {
 	return nil
 }
 
-// next returns a block, which is valid until the next call. Lengths are believed only up to what a writer would write.
+// next returns a block, which is valid until the next call. It rejects lengths that no writer would produce.
 func (b *blockReader) next() (kind byte, block []byte, err error) {
 	var head [9]byte
 	if err := b.read(head[:]); err != nil {
@@ -150,7 +150,7 @@ func (b *blockReader) next() (kind byte, block []byte, err error) {
 	if cap(b.block) < int(size) {
 		b.block = make([]byte, size)
 	}
-	b.block, err = b.unpack.DecodeAll(b.packed, b.block[:0:size]) // it takes no more than there is room for
+	b.block, err = b.unpack.DecodeAll(b.packed, b.block[:0:size]) // the capacity limits the output
 	if err != nil || len(b.block) != int(size) {
 		return 0, nil, damaged("a block cannot be unpacked")
 	}
@@ -206,7 +206,7 @@ func (s *snapshotReader) take(kind byte, block []byte) error {
 	return damaged("a block is of kind %d", kind)
 }
 
-// eachThousand hands over what the lines of a block hold, some at a time: small lines become much larger values.
+// eachThousand parses a block's lines and loads them 1,000 at a time, because small lines become much larger values.
 func eachThousand[T any](block []byte, parse func(line []byte) (T, error), load func([]T)) error {
 	for len(block) > 0 {
 		var some []T

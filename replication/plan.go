@@ -10,34 +10,34 @@ import (
 	"github.com/shortline/shortline/geo"
 )
 
-// Plan is what one transaction decides on, for the adapters: the rows that its writes speak of as they are stored, brought
-// forward by Apply, and what comes of that. It does no I/O, so that writes on one store see each other without the database
-// and every store decides alike. The adapter fills the maps with the rows that there are, calls Apply for each write in
-// order, and stores what is dirty.
+// Plan decides what one transaction writes. It holds the rows that the writes touch, and the resulting changes. It does
+// no I/O. So writes to one store see each other without asking the database, and all adapters decide alike.
+//
+// The adapter fills the maps with the existing rows, calls Apply for each write in order, and stores what is dirty.
 type Plan struct {
-	// Now dates the transaction: whole milliseconds UTC.
+	// Now is the transaction's time, in whole milliseconds UTC.
 	Now time.Time
 
 	Stores  map[shortline.StoreID]*PlanStore
 	Keys    map[shortline.KeyID]*PlanKey
 	Answers map[AnswerID]*PlanAnswer
 
-	// Rollups are to be added to those that are stored.
+	// Rollups must be added to the stored rollups.
 	Rollups map[RollupID]*Sums
-	// Changes are the rows of the feed, in order. Updates of one queue are folded into one, which has its state in the end.
+	// Changes are the feed's rows, in order. Updates of one queue are folded into one change with the final state.
 	Changes []PlanChange
 
-	queueSet map[shortline.StoreID]int // where in Changes the change of the store's line is, unless the store was deleted since
+	queueSet map[shortline.StoreID]int // index of each line's change in Changes; a delete removes the entry
 }
 
-// PlanStore is a store and its queue. Of a store that is neither put nor deleted, Rev and Body need not be read.
+// PlanStore is a store and its queue. The adapter need not read Rev and Body unless the store is put or deleted.
 type PlanStore struct {
 	ID       shortline.StoreID
 	Stored   bool // there is a row, perhaps a tombstone
 	Live     bool
 	Rev      uint64
 	ServiceS float64
-	Point    geo.Point // set where Dirty and Live
+	Point    geo.Point // set if Dirty and Live
 	Body     string    // as JSON
 	Dirty    bool
 
@@ -45,10 +45,10 @@ type PlanStore struct {
 	QueueGone  bool            // a tombstone: only Queue.Rev counts
 	QueueDirty bool
 	Flow       shortline.Flow
-	Hour       time.Time // the newest hour that has samples, and these; older hours are apart
+	Hour       time.Time // the newest hour with samples; Newest sums them, and older hours are kept separately
 	Newest     Sums
 
-	Notes      *shortline.LineNotes // to be read for items that have a NotesOf; nil: none
+	Notes      *shortline.LineNotes // must be loaded if an item's NotesOf names the store; nil: none
 	NotesDirty bool
 }
 
@@ -64,8 +64,8 @@ type PlanKey struct {
 // AnswerID names an idempotency row.
 type AnswerID struct{ Scope, Key string }
 
-// PlanAnswer is an idempotency row. Stored says that a row with the key is there; where a new answer is Dirty, one whose life
-// is over.
+// PlanAnswer is an idempotency row. Stored means that the database has a row with this key. If Dirty is set too, that
+// row has expired and this answer replaces it.
 type PlanAnswer struct {
 	Hash          [32]byte
 	Items         []ItemResult
@@ -79,7 +79,7 @@ type RollupID struct {
 	Hour  time.Time
 }
 
-// Sums are those of an hour's lengths.
+// Sums summarises the queue lengths of one hour.
 type Sums struct{ Samples, Sum, SumSq, Min, Max int64 }
 
 // Add adds the samples of o.
@@ -90,7 +90,7 @@ func (r *Sums) Add(o Sums) {
 	r.Min, r.Max = min(r.Min, o.Min), max(r.Max, o.Max)
 }
 
-// PlanChange is a row of the feed without its place in it. Which fields beside the first three are set depends on Kind.
+// PlanChange is a feed row that has no position yet. Kind decides which fields after the first three are set.
 type PlanChange struct {
 	Kind    shortline.ChangeKind
 	Rev     uint64
@@ -103,7 +103,7 @@ type PlanChange struct {
 	Notes    *shortline.LineNotes // nil: nothing new
 }
 
-// OneField tells whether exactly one field of an item is set.
+// OneField reports whether exactly one field besides If is set.
 func (it *Item) OneField() bool {
 	n := 0
 	for _, set := range [...]bool{
@@ -116,7 +116,7 @@ func (it *Item) OneField() bool {
 	return n == 1
 }
 
-// NotesOf is the store whose notes the item speaks of, or may have to change, or "". Reports do without.
+// NotesOf returns the store whose notes the item may read or change, or "". Plain reports need no notes.
 func (it *Item) NotesOf() shortline.StoreID {
 	switch {
 	case it.Queue != nil && (it.Queue.WaitS != nil || it.Queue.ClosedUntil != nil):
@@ -129,7 +129,7 @@ func (it *Item) NotesOf() shortline.StoreID {
 	return it.Delete
 }
 
-// Apply brings the rows forward by one write.
+// Apply applies one write to the rows.
 func (b *Plan) Apply(w *Write) (Result, error) {
 	var id AnswerID
 	if k := w.Idempotency; k != nil {
@@ -178,7 +178,7 @@ func (b *Plan) item(it *Item) (ItemResult, error) {
 	}
 }
 
-// update applies one update of a queue. All updates of a queue in one transaction make one change of it, so rev grows once.
+// update applies one queue update. All updates of a queue in one transaction share one change, so rev grows once.
 func (b *Plan) update(u *shortline.QueueUpdate) ItemResult {
 	s := b.Stores[u.ID]
 	if s == nil || !s.Live {
@@ -190,7 +190,7 @@ func (b *Plan) update(u *shortline.QueueUpdate) ItemResult {
 	var stored *shortline.Queue
 	switch {
 	case s.QueueGone:
-		stored = &shortline.Queue{Rev: s.Queue.Rev} // as if never reported, but rev goes on
+		stored = &shortline.Queue{Rev: s.Queue.Rev} // as if never reported, but rev continues
 	case s.Queue.Rev > 0:
 		s.Queue.LearnedS = s.Flow.ServiceS()
 		stored = &s.Queue
@@ -215,7 +215,8 @@ func (b *Plan) update(u *shortline.QueueUpdate) ItemResult {
 		if !u.Withdraw {
 			b.sample(s, res.Queue)
 		}
-		if n := s.Notes; n != nil && n.WaitRev == res.Queue.Rev { // it was said of the state before, which had the same rev
+		// This wait belongs to the previous state, which had the same rev.
+		if n := s.Notes; n != nil && n.WaitRev == res.Queue.Rev {
 			n.WaitS, n.WaitRev = 0, 0
 		}
 		if u.WaitS != nil {
@@ -229,7 +230,7 @@ func (b *Plan) update(u *shortline.QueueUpdate) ItemResult {
 	return ItemResult{Status: StatusQueue, Queue: &res, ServiceS: service}
 }
 
-// lineChange is the change of a store's line, which has all that comes of its queue and notes. It is valid until the next call.
+// lineChange returns the change that carries a store's queue and notes. The pointer is valid until the next call.
 func (b *Plan) lineChange(id shortline.StoreID) *PlanChange {
 	at, there := b.queueSet[id]
 	if !there {
@@ -296,13 +297,14 @@ func (b *Plan) put(p *shortline.Store) (ItemResult, error) {
 	s.Live, s.ServiceS, s.Body, s.Dirty = true, p.ServiceS, string(body), true
 	s.Point = geo.Point{Lat: p.Lat, Lng: p.Lng}
 	b.Changes = append(b.Changes, PlanChange{Kind: shortline.StorePut, Rev: s.Rev, Subject: string(p.ID), Body: s.Body})
-	if status == StatusCreated { // whoever deleted the one before may not have known notes
+	if status == StatusCreated { // the node that deleted the previous store may not have supported notes
 		b.open(s)
 	}
 	return ItemResult{Status: status, Rev: s.Rev}, nil
 }
 
-// sameStore compares what is stored with what is put; the bytes differ for one store only where another version wrote them.
+// sameStore compares the stored store with the new one. Equal stores have different bytes only if another version of
+// the program wrote them.
 func sameStore(stored, body string, p *shortline.Store) (bool, error) {
 	if stored == body {
 		return true, nil
@@ -350,7 +352,7 @@ func (b *Plan) putKey(k *shortline.Key) (ItemResult, error) {
 	return b.setKey(row, &next)
 }
 
-// useKey moves the last use of a key on.
+// useKey advances the time of a key's last use.
 func (b *Plan) useKey(u *shortline.KeyUse) (ItemResult, error) {
 	row := b.Keys[u.ID]
 	if row == nil {
@@ -367,7 +369,7 @@ func (b *Plan) useKey(u *shortline.KeyUse) (ItemResult, error) {
 	return b.setKey(row, &key)
 }
 
-// key is the key of a row, without its hash.
+// key decodes the row's key, without its hash.
 func (k *PlanKey) key() (key shortline.Key, err error) {
 	if err = json.Unmarshal([]byte(k.Body), &key); err != nil {
 		err = fmt.Errorf("a key of the database: %w", err)
@@ -375,7 +377,7 @@ func (k *PlanKey) key() (key shortline.Key, err error) {
 	return key, err
 }
 
-// setKey gives a row its new state, unless it is that already.
+// setKey updates a row, unless it is unchanged.
 func (b *Plan) setKey(row *PlanKey, k *shortline.Key) (ItemResult, error) {
 	body, err := json.Marshal(k)
 	if err != nil {

@@ -8,7 +8,7 @@ import (
 	"github.com/shortline/shortline"
 )
 
-// note adds to what is known of a store's line. The change has all of that as it is in the end.
+// note merges n into a store's notes. The change carries the whole final notes.
 func (b *Plan) note(s *PlanStore, n *shortline.LineNotes) {
 	if s.Notes == nil {
 		s.Notes = &shortline.LineNotes{}
@@ -18,7 +18,7 @@ func (b *Plan) note(s *PlanStore, n *shortline.LineNotes) {
 	b.lineChange(s.ID).Notes = s.Notes
 }
 
-// inPeople makes a length of a reported wait: so many people need that long, as far as the store's pace is known.
+// inPeople converts a reported wait to a queue length, using the best known pace of the store.
 func (s *PlanStore) inPeople(u *shortline.QueueUpdate) *shortline.QueueUpdate {
 	service := cmp.Or(s.ServiceS, s.Flow.ServiceS(), shortline.DefaultServiceS)
 	n := int(math.Round(min(float64(*u.WaitS)/service, shortline.MaxQueueLength)))
@@ -28,7 +28,7 @@ func (s *PlanStore) inPeople(u *shortline.QueueUpdate) *shortline.QueueUpdate {
 	return &shortline.QueueUpdate{ID: u.ID, Length: &n, ObservedAt: u.ObservedAt}
 }
 
-// closeUntil notes until when a store takes nobody. The queue stays as it is.
+// closeUntil records until when a store takes no customers. The queue is unchanged.
 func (b *Plan) closeUntil(s *PlanStore, until time.Time) ItemResult {
 	b.setClosed(s, until)
 	res := shortline.QueueResult{Applied: true, Notes: s.told()}
@@ -39,7 +39,7 @@ func (b *Plan) closeUntil(s *PlanStore, until time.Time) ItemResult {
 	return ItemResult{Status: StatusQueue, Queue: &res, ServiceS: cmp.Or(s.ServiceS, res.Queue.LearnedS)}
 }
 
-// setClosed dates each note after the one before, though both be of one millisecond, or of nodes whose clocks differ.
+// setClosed dates each closing after the previous one, even within one millisecond or across nodes whose clocks differ.
 func (b *Plan) setClosed(s *PlanStore, until time.Time) {
 	at := b.Now
 	if s.Notes != nil && !at.After(s.Notes.ClosedAt) {
@@ -48,14 +48,14 @@ func (b *Plan) setClosed(s *PlanStore, until time.Time) {
 	b.note(s, &shortline.LineNotes{ClosedUntil: until.UTC().Truncate(time.Millisecond), ClosedAt: at})
 }
 
-// open takes back that a store is closed, where one was deleted or another one comes in its place.
+// open clears a closing when a store is deleted or a new store takes its id.
 func (b *Plan) open(s *PlanStore) {
 	if s.Notes != nil && !s.Notes.ClosedUntil.IsZero() {
 		b.setClosed(s, time.Time{})
 	}
 }
 
-// told is what an answer has of the notes.
+// told returns the part of the notes that goes into an answer.
 func (s *PlanStore) told() *shortline.LineNotes {
 	var n shortline.LineNotes
 	if s.Notes != nil {
@@ -68,7 +68,7 @@ func (s *PlanStore) told() *shortline.LineNotes {
 	return &n
 }
 
-// usual keeps what is usual at a store, unless something newer is kept.
+// usual records what is usual at a store, unless the stored value is at least as new.
 func (b *Plan) usual(u *shortline.UsualUpdate) ItemResult {
 	s := b.Stores[u.ID]
 	switch {

@@ -2,11 +2,11 @@ package replication
 
 import "time"
 
-// Spending is what a client has used of a limit of rate since it was last told of, to be counted together with what it has used at other
-// nodes of the region. A limit is that of the generic cell rate algorithm: one more every Every. The region remembers
-// at most Burst requests of a client.
+// Spending is how much of a rate limit a client has used since this node last reported it. It is added to the client's
+// usage at the region's other nodes. Limits use the generic cell rate algorithm, with one request per interval Every.
+// The region remembers at most Burst requests of a client.
 type Spending struct {
-	Subject string // of whom; unlike that of anybody else
+	Subject string // identifies the client uniquely
 	N       int
 	Every   time.Duration
 	Burst   int

@@ -1,9 +1,14 @@
-// Package replication is everything between a database and what a node serves from memory: the contract that every store
-// keeps, the batcher that turns many clients' writes into few transactions, the feed that brings every change to every
-// node, the tokens that let a session never go backwards, and the cache of store details.
+// Package replication connects a database to the memory that a node serves from. It contains:
 //
-// It promises that an acknowledged write is durable, that memory follows the database in step and by rev alone, and that
-// an unknown outcome is called unknown. It knows no particular database, no HTTP, and not who is primary.
+//   - the contract that every database adapter implements
+//   - the batcher, which groups many clients' writes into few transactions
+//   - the feed, which brings every change to every node
+//   - tokens, which keep a session from going backwards
+//   - the loader that fills caches of store details
+//
+// It promises that an acknowledged write is durable, and that an unknown outcome is reported as unknown. Memory follows
+// the database, and only the rev decides which state is newer. The package knows nothing of any particular database, of
+// HTTP, or of who is primary.
 package replication
 
 import (
@@ -14,25 +19,26 @@ import (
 	"github.com/shortline/shortline"
 )
 
-// Errors of writes. A store wraps whatever else goes wrong in its own words.
+// These are the errors of writes. A store describes other failures in its own words.
 var (
-	// ErrOverloaded says that the queue of writes is full; nothing was written, try again later.
+	// ErrOverloaded means that the write queue is full. Nothing was written, so retry later.
 	ErrOverloaded = errors.New("too many writes are waiting")
-	// ErrOutcomeUnknown says that the write may or may not have been committed; only its idempotency key can tell.
+	// ErrOutcomeUnknown means that the write may or may not have been committed. Only its idempotency key can tell.
 	ErrOutcomeUnknown = errors.New("the outcome of the write is unknown")
-	// ErrIdempotencyMismatch says that an idempotency key came again with another request.
+	// ErrIdempotencyMismatch means that an idempotency key was reused for a different request.
 	ErrIdempotencyMismatch = errors.New("this Idempotency-Key was used before with another request body")
-	// ErrClosed says that the batcher or store has been shut down; nothing was written.
+	// ErrClosed means that the batcher or store has been shut down. Nothing was written.
 	ErrClosed = errors.New("shutting down")
-	// ErrNotPrimary says that the database does not take writes at the moment, or that they must not be acknowledged here: it is
-	// not the primary's, fenced, of another epoch, or cannot be reached. Nothing was written; try again, maybe elsewhere.
+	// ErrNotPrimary means that the database takes no writes now, or that this node must not acknowledge them. The
+	// database is not the primary, or is fenced, in another epoch or unreachable. Nothing was written, so retry here or
+	// elsewhere.
 	ErrNotPrimary = errors.New("this region does not take writes at the moment")
-	// ErrPruned says that the feed no longer reaches back to the cursor that was asked for: resync in full.
+	// ErrPruned means that the feed no longer reaches back to the requested cursor. The reader must resync.
 	ErrPruned = errors.New("the change feed is pruned past the cursor")
 )
 
-// Write is one client's request. Its items are applied in the order given, each with a result of its own; one that is not
-// found or not applied does not stop the others. All items of a Write are in one transaction.
+// Write is one client's request. Its items are applied in order, in one transaction. Each has its own result. An item
+// that is not found or not applied does not stop the others.
 type Write struct {
 	Items       []Item
 	Idempotency *Idempotency // nil: none
@@ -44,13 +50,14 @@ type Item struct {
 	Queue  *shortline.QueueUpdate
 	Put    *shortline.Store
 	Delete shortline.StoreID
-	// Key creates the key, or replaces everything but its hash where the id exists, as far as shortline.Key.Follow lets it. Its Rev is ignored.
+	// Key creates the key. If the id exists, it replaces everything but the hash, as far as shortline.Key.Follow
+	// allows. Its Rev is ignored.
 	Key *shortline.Key
-	// Use keeps when a key was used, where that is later than what is kept, and changes nothing else.
+	// Use records when a key was used, if that is later than the stored time. It changes nothing else.
 	Use *shortline.KeyUse
-	// Usual keeps what is usual at a store, where that is newer than what is kept, and changes nothing else.
+	// Usual records what is usual at a store, if that is newer than the stored value. It changes nothing else.
 	Usual *shortline.UsualUpdate
-	// If is the condition of a Put or a Delete; nil: none.
+	// If is the optional condition of a Put or a Delete.
 	If *Condition
 }
 
@@ -59,23 +66,23 @@ type Idempotency struct {
 	// Scope keeps keys of different API keys, methods and paths apart.
 	Scope string
 	Key   string
-	// BodyHash is of the request body; the same scope and key with another hash is ErrIdempotencyMismatch.
+	// BodyHash is the hash of the request body. The same scope and key with another hash gets ErrIdempotencyMismatch.
 	BodyHash [32]byte
-	// TTL is how long the answer is kept at least.
+	// TTL is the minimum time for which the answer is kept.
 	TTL time.Duration
 }
 
-// Status is what became of an Item.
+// Status is the outcome of an Item.
 type Status uint8
 
 // The statuses. They are stored with idempotency rows; never renumber them.
 const (
 	StatusCreated   Status = 1 // the store or key is new, or new again after a delete
-	StatusUpdated   Status = 2 // the store or key was there and is different now
-	StatusUnchanged Status = 3 // the store or key was there and the same: nothing was written, Rev is the old one
+	StatusUpdated   Status = 2 // the store or key existed and has changed
+	StatusUnchanged Status = 3 // the store or key was the same: nothing was written, and Rev is the old one
 	StatusDeleted   Status = 4
 	StatusNotFound  Status = 5 // no such store, for Queue, Delete and Usual, or no such key, for Use
-	StatusQueue     Status = 6 // the queue update was looked at; ItemResult.Queue says what became of it
+	StatusQueue     Status = 6 // the queue update was processed; ItemResult.Queue has the outcome
 	StatusUnmet     Status = 7 // Item.If does not hold: nothing was written
 )
 
@@ -85,92 +92,93 @@ type ItemResult struct {
 	Rev    uint64 `json:"rev,omitempty"` // of the store or key row, for stores and keys
 	// Queue is set with StatusQueue.
 	Queue *shortline.QueueResult `json:"queue,omitempty"`
-	// ServiceS is the mean seconds to serve one person, with StatusQueue: the store's own, else what is learned; 0 where there
-	// is neither.
+	// ServiceS is the mean time to serve one person, in seconds. It is set with StatusQueue. It is the store's own
+	// value, or else the learned one, or else 0.
 	ServiceS float64 `json:"service_s,omitempty"`
 }
 
-// Result is the answer to one Write. Either Err is set, and nothing of the Write was applied, or Items has a result for
+// Result is the answer to one Write. If Err is set, nothing of the Write was applied. Otherwise Items has a result for
 // each item.
 type Result struct {
 	Items []ItemResult
 	// At is when the transaction took place; a replay has the time of the original.
 	At time.Time
-	// Replayed says that this is the kept answer of an earlier request with the same idempotency key.
+	// Replayed marks the stored answer of an earlier request with the same idempotency key.
 	Replayed bool
 	// Err is ErrIdempotencyMismatch, or nil.
 	Err error
 }
 
-// Token is a place in history that a client can hold a node to: what was committed in epoch Epoch by transaction XID.
-// Tokens are ordered by (Epoch, XID).
+// Token is a position in history: what transaction XID committed in epoch Epoch. A client can require a node to have
+// reached it. Tokens are ordered by (Epoch, XID).
 type Token struct {
 	Epoch uint64
 	XID   uint64
-	LSN   uint64 // an upper bound of the log position; 0 where the database has none
+	LSN   uint64 // an upper bound of the WAL position; 0 if the database has none
 }
 
-// Less tells whether t is before o.
+// Less reports whether t is before o.
 func (t Token) Less(o Token) bool {
 	return t.Epoch < o.Epoch || t.Epoch == o.Epoch && t.XID < o.XID
 }
 
-// Cursor is a place in the change feed; the feed is ordered by (XID, ID), and a reader has seen what is at or before it.
+// Cursor is a position in the change feed, which is ordered by (XID, ID). A reader has seen everything at or before its
+// cursor.
 type Cursor struct{ XID, ID uint64 }
 
-// Head is how far a database has come.
+// Head is a database's current position.
 type Head struct {
 	Epoch uint64
-	// Horizon: every change of a transaction with a smaller XID is visible, and no more will appear. A node whose cursor
-	// has passed all of these satisfies every token with XID < Horizon.
+	// Horizon is the XID below which all changes are visible and no more will appear. A node whose cursor has passed
+	// these changes satisfies every token with XID < Horizon.
 	Horizon uint64
-	// XMax is greater than the XID of every transaction begun so far; a reader whose horizon reaches it has seen all that
-	// was committed when it was read.
+	// XMax is greater than the XID of every transaction committed so far. Once a reader's horizon reaches it, the
+	// reader has everything that was committed when this Head was read.
 	XMax uint64
 	LSN  uint64
-	// Server names one run of the database's server, from its start to its stop; 0: not known. Within a run nothing that was shown
-	// is taken back, for a rewind needs a stop.
+	// Server identifies one run of the database server, from start to stop. It is 0 if unknown. Visible data is never
+	// lost within a run, because a rewind needs a stop.
 	Server uint64
 }
 
-// end is the token of everything that is complete in front of the horizon.
+// end returns the token that covers everything below the horizon.
 func (h Head) end() Token { return Token{Epoch: h.Epoch, XID: h.Horizon - 1, LSN: h.LSN} }
 
-// Row is a store with its live queue (nil: none reported), or in a snapshot the tombstone of one.
+// Row is a store with its live queue, which is nil if none was reported. In a snapshot, a Row may be a tombstone.
 type Row struct {
-	Store shortline.Store // of a tombstone nothing but the ID
+	Store shortline.Store // a tombstone has only the ID
 	Rev   uint64
 	Queue *shortline.Queue
-	// Deleted says that this is a tombstone.
+	// Deleted marks a tombstone.
 	Deleted bool
-	// QueueRev is that of the queue's row, also of its tombstone, which readers hold against late changes; 0: there never was
-	// a queue. Only snapshots need have it.
+	// QueueRev is the rev of the queue or of its tombstone. Readers use it to reject late changes. It is 0 if there
+	// never was a queue. Only snapshots must set it.
 	QueueRev uint64
-	// Notes are those of the line, also of a tombstone (nil: none). Readers merge them, as shortline.Change.Notes says. Caches may leave them out.
+	// Notes are the line's notes, or nil. A tombstone keeps them. Readers merge them: see shortline.Change.Notes.
+	// Caches may omit them.
 	Notes *shortline.LineNotes
 }
 
-// Page is a run of the change feed.
+// Page is a range of the change feed.
 type Page struct {
 	// Changes are in feed order, all after the cursor asked for and below Head.Horizon.
 	Changes []shortline.Change
-	// Head was read in the same snapshot as Changes. Only with More false does the end of Changes mean that the reader
-	// has reached Head.Horizon.
+	// Head was read in the same snapshot as Changes. The page reaches Head.Horizon only if More is false.
 	Head Head
 	More bool
-	// Standing is that of the database, as of a moment after the read began.
+	// Standing describes the database at some moment after the read began.
 	Standing
 }
 
-// Standing says whether a database follows another one, so that it cannot tell itself whether it has heard of everything.
+// Standing says whether a database is a standby. A standby cannot tell by itself whether it is up to date.
 type Standing struct {
 	Follows bool
-	// Replayed is when the last commit that it has heard of was made, by the clock of the database that it follows: it has all that was committed
-	// before. The zero time: nobody knows.
+	// Replayed is the time of the last replayed commit, by the primary's clock. The standby has all earlier commits. It
+	// is zero if unknown.
 	Replayed time.Time
 }
 
-// Follower is a Source whose database may follow another one.
+// Follower is a Source whose database may be a standby.
 type Follower interface {
 	Standing(ctx context.Context) (Standing, error)
 }
@@ -178,23 +186,29 @@ type Follower interface {
 // Rollup is shortline.Rollup, which insight reads too.
 type Rollup = shortline.Rollup
 
-// Committer writes. Commit applies all writes in order in one transaction and returns a result for each, durable as the
-// store is configured, with the token that covers them. An error means that nothing was committed, unless it wraps
-// ErrOutcomeUnknown; it wraps ErrNotPrimary where the fault is not of the writes, so that they may be held and tried again,
-// here or elsewhere. Commit may be called from one goroutine at a time or from several; callers never pass a request's
-// context, because a cancelled commit has an unknown outcome.
+// Committer writes to the database. Commit applies all writes in order, in one transaction. It returns a result for
+// each write and a token that covers them all. The writes are as durable as the store is configured to make them.
 //
-// Rules: rev grows by one with each change of a row, also over a delete, which leaves a tombstone. Every applied item
-// writes one change row with the row's whole new state, except that the updates of one queue in a transaction are folded:
-// they make one change of it, with the state after the last of them and one rev, unless the store is deleted in between; each
-// has a result and a sample of its own. A delete of a store that has a queue removes the queue too,
-// and the queue's own rev goes on from there when the store comes back. The change of such a delete carries in Queue
-// nothing but the Rev of the queue's tombstone, which readers hold against late QueueSet changes independently of the
-// store's rev. An applied queue update adds to the rollup of its hour, and moves the queue's shortline.Flow on; what that tells
-// is in the change and in every row that is read. One that says a wait adds to the rollup alone, one that withdraws to neither.
+// An error means that nothing was committed, unless it wraps ErrOutcomeUnknown. It wraps ErrNotPrimary if the writes
+// are not at fault. They may then be held and retried, here or elsewhere.
 //
-// Notes of a line have orders of their own (shortline.LineNotes) and move no rev. Those of a transaction are in the change of the store's queue, or
-// in one with the rev 0 where the queue is as it was.
+// Commit is safe for concurrent use. Callers never pass a request's context, because a cancelled commit has an unknown
+// outcome.
+//
+// Every implementation follows these rules:
+//
+//   - A row's rev grows by one with each change. That includes a delete, which leaves a tombstone.
+//   - Every applied item writes one change with the row's whole new state.
+//   - As an exception, updates of one queue in one transaction are folded, unless the store is deleted in between. They
+//     make one change, with the final state and one rev. Each keeps its own result and sample.
+//   - Deleting a store also deletes its queue. If the store comes back, the queue's rev continues.
+//   - In the change for such a delete, Queue holds only the Rev of the queue's tombstone. Readers use it to reject late
+//     QueueSet changes, whatever the store's rev.
+//   - An applied queue update adds to the rollup of its hour and advances the queue's shortline.Flow. The learned pace
+//     appears in the change and in every row that is read.
+//   - A reported wait adds only to the rollup. A withdrawal affects neither the rollup nor the flow.
+//   - A line's notes have their own ordering (shortline.LineNotes) and advance no rev. They travel in the transaction's
+//     change of that queue. If the queue itself is unchanged, that change has rev 0.
 type Committer interface {
 	Commit(ctx context.Context, writes []Write) ([]Result, Token, error)
 }
@@ -202,57 +216,57 @@ type Committer interface {
 // Source is what the feed reads: a snapshot in keyed chunks, and the changes after a cursor.
 type Source interface {
 	Head(ctx context.Context) (Head, error)
-	// Snapshot returns up to limit rows with id > after, in byte order of id; fewer than limit means the end. Tombstones are
-	// among them: a delete may lie below the reader's cursor and an older put of the store above it.
+	// Snapshot returns up to limit rows with id > after, in byte order of id. Fewer than limit means the end. It
+	// includes tombstones, because a delete may lie below the reader's cursor and an older put of that store above it.
 	Snapshot(ctx context.Context, after shortline.StoreID, limit int) ([]Row, error)
 	// Keys returns every key, revoked ones too.
 	Keys(ctx context.Context) ([]shortline.Key, error)
-	// Changes returns up to limit changes after the cursor. The error wraps ErrPruned where some are gone.
+	// Changes returns up to limit changes after the cursor. If some were pruned, the error wraps ErrPruned.
 	Changes(ctx context.Context, after Cursor, limit int) (Page, error)
 }
 
-// Splitter is a Source that can be read in parts. Splits returns up to n-1 ids in byte order that divide the stores into about
-// equal parts; it guesses, and may know none.
+// Splitter is a Source that can be read in parts. Splits returns up to n-1 ids, in byte order, that divide the stores
+// into roughly equal parts. The result is an estimate and may be empty.
 type Splitter interface {
 	Splits(ctx context.Context, n int) ([]shortline.StoreID, error)
 }
 
 // Leader is a Source that reads from a standby and can ask the primary too.
 type Leader interface {
-	// PrimaryHead is how far the primary is, by its own account.
+	// PrimaryHead asks the primary for its position.
 	PrimaryHead(ctx context.Context) (Head, error)
 }
 
-// Newest is a Source that can tell which change is the newest that it shows.
+// Newest is a Source that can name its newest visible change.
 type Newest interface {
-	// Newest returns the token of the change with the greatest XID of those that can be seen, with a bound of the log position that
-	// was read after it: it stands for all that a read before the call has found.
+	// Newest returns the token of the visible change with the greatest XID. The token's WAL bound is read after the
+	// change. So the token covers everything that earlier reads have found.
 	Newest(ctx context.Context) (Token, error)
 }
 
-// Witness is a Source that can tell whether a transaction of a former epoch is in its history: whether a change row of
-// (epoch, xid) is there. Of changes that are pruned it cannot tell, and says no.
+// Witness is a Source that can tell whether its history contains a transaction of an older epoch. Wrote looks for a
+// change row with (epoch, xid). It returns false if that row was pruned.
 type Witness interface {
 	Wrote(ctx context.Context, epoch, xid uint64) (bool, error)
 }
 
 // Details reads stores in full.
 type Details interface {
-	// Rows returns those of the stores that exist, in no particular order.
+	// Rows returns the requested stores that exist, in no particular order.
 	Rows(ctx context.Context, ids []shortline.StoreID) ([]Row, error)
 }
 
-// Store is the whole contract; storetest.Run holds an adapter to it.
+// Store is the whole contract. storetest.Run tests an adapter against it.
 type Store interface {
 	Committer
 	Source
 	Details
 	// Rollups returns the hours of a store in [from, to) that have samples, in order of time.
 	Rollups(ctx context.Context, id shortline.StoreID, from, to time.Time) ([]Rollup, error)
-	// Prune drops changes committed before the time, and idempotency rows that have expired at now. It never drops a
-	// change that Source.Changes would still promise: an older cursor gets ErrPruned.
+	// Prune deletes changes committed before changesBefore, and idempotency rows that have expired at now.
+	// Source.Changes never skips a pruned change silently: an older cursor gets ErrPruned.
 	Prune(ctx context.Context, changesBefore, now time.Time) error
-	// Close waits for what is under way. The store cannot be used afterwards.
+	// Close waits for running operations. The store cannot be used afterwards.
 	Close() error
 }
 

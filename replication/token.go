@@ -6,7 +6,7 @@ import (
 	"errors"
 )
 
-// ErrBadToken says that a text is not a token that any node has ever issued.
+// ErrBadToken means that no node can have issued the text as a token.
 var ErrBadToken = errors.New("not a Shortline-Token; send one back just as it was received")
 
 const tokenVersion = 1
@@ -39,13 +39,13 @@ func ParseToken(s string) (Token, error) {
 		}
 		*field, b = v, b[n:]
 	}
-	if len(b) != 0 || t.String() != s { // the decoders let line breaks and needlessly long numbers pass
+	if len(b) != 0 || t.String() != s { // the decoders accept line breaks and overlong numbers
 		return Token{}, ErrBadToken
 	}
 	return t, nil
 }
 
-// Max returns the later of two tokens: what a read answers with when it was asked with one and made at the other.
+// Max returns the later of two tokens. A read answers with the Max of the request's token and its own.
 func Max(a, b Token) Token {
 	if a.Less(b) {
 		return b

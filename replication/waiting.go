@@ -9,47 +9,48 @@ import (
 	"go.opentelemetry.io/otel/trace"
 )
 
-// waiting are the writes that wait to be committed, in the order in which they came, and what is under way. A write whose
-// stores are all free goes into the next transaction; one to a store that is being written waits for that transaction, and
-// so do later writes that have a store in common with it, so that none is overtaken.
+// waiting is the queue of uncommitted writes, in order of arrival. It also tracks the running transactions. A write
+// goes into the next transaction if all its stores are free. A write to a busy store waits for that store's
+// transaction. Later writes that share a store with it wait too, so they never overtake it.
 type waiting struct {
 	maxItems, maxWaiting, maxFlying int
 	linger                          time.Duration
 	seed                            maphash.Seed
-	wake                            chan struct{} // holds one when there may be something to begin or to end
+	wake                            chan struct{} // signals that Run may have a transaction to start, or may stop
 
 	mu     sync.Mutex
 	down   bool                // guarded by mu
-	items  int                 // guarded by mu: in queue
+	items  int                 // guarded by mu: the number of items in queue
 	queue  list.List           // of *pending; guarded by mu
-	flying int                 // guarded by mu: transactions under way
-	busy   map[uint64]struct{} // guarded by mu: subjects of these
-	served time.Time           // guarded by mu: when a transaction succeeded last
-	armed  bool                // guarded by mu: whoever begins transactions will look by itself, or has been told to
+	flying int                 // guarded by mu: running transactions
+	busy   map[uint64]struct{} // guarded by mu: their subjects
+	served time.Time           // guarded by mu: when a transaction last succeeded
+	armed  bool                // guarded by mu: Run will call next again without another signal
 }
 
-// pending is one write on its way.
+// pending is one submitted write.
 type pending struct {
 	write    Write
-	subjects []uint64 // hashes of the ids of what it writes; that two ids have one costs time and nothing else
+	subjects []uint64 // hashes of the ids that it writes; a collision only costs time
 	since    time.Time
 	place    *list.Element // guarded by waiting.mu: in the queue; nil once it is taken or withdrawn
-	done     chan outcome  // holds one
-	span     trace.Span    // nil: it belongs to no trace that is recorded
+	done     chan outcome  // capacity 1
+	span     trace.Span    // nil if the write is not traced
 }
 
-// batch is what one transaction is to write.
+// batch holds the writes of one transaction.
 type batch struct {
 	writes []*pending
 	items  int
 	oldest time.Time
-	holds  map[uint64]struct{} // subjects, for as long as it is under way
+	holds  map[uint64]struct{} // subjects that are busy while it runs
 }
 
 func newWaiting(maxItems, maxWaiting, maxFlying int, linger time.Duration) *waiting {
-	return &waiting{maxItems: maxItems, maxWaiting: maxWaiting, maxFlying: maxFlying, linger: linger,
-		seed: maphash.MakeSeed(),
-		wake: make(chan struct{}, 1), busy: map[uint64]struct{}{}}
+	return &waiting{
+		maxItems: maxItems, maxWaiting: maxWaiting, maxFlying: maxFlying, linger: linger,
+		seed: maphash.MakeSeed(), wake: make(chan struct{}, 1), busy: map[uint64]struct{}{},
+	}
 }
 
 // Subject is the id of what the item writes: a store or a key.
@@ -70,7 +71,7 @@ func (it *Item) Subject() string {
 	}
 }
 
-// add puts the write at the end. The error is ErrClosed or ErrOverloaded.
+// add appends the write to the queue. The error is ErrClosed or ErrOverloaded.
 func (q *waiting) add(w Write, s trace.Span) (*pending, error) {
 	n := len(w.Items)
 	p := &pending{write: w, subjects: make([]uint64, n), since: time.Now(), done: make(chan outcome, 1), span: s}
@@ -82,7 +83,7 @@ func (q *waiting) add(w Write, s trace.Span) (*pending, error) {
 	if q.down {
 		return nil, ErrClosed
 	}
-	if q.items > 0 && q.items+n > q.maxWaiting { // one large write is let in where nothing waits
+	if q.items > 0 && q.items+n > q.maxWaiting { // an empty queue accepts one oversized write
 		return nil, ErrOverloaded
 	}
 	full := q.items < q.maxItems && q.items+n >= q.maxItems
@@ -95,7 +96,7 @@ func (q *waiting) add(w Write, s trace.Span) (*pending, error) {
 	return p, nil
 }
 
-// withdraw takes a write that still waits out of the queue, and tells whether it did.
+// withdraw removes a write that is still queued, and reports whether it did.
 func (q *waiting) withdraw(p *pending) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -112,15 +113,15 @@ func (q *waiting) removeLocked(p *pending) {
 	q.items -= len(p.write.Items)
 }
 
-// next takes the writes of the next transaction if it is time for one; end gives their stores free. If it is not, look says
-// when it may be; zero: not before something wakes. open is false once nothing comes any more.
+// next takes the writes of the next transaction, if one is due. end releases their stores later. If none is due, look
+// is when to call again, or zero to wait for wake. open is false once the queue is closed and empty.
 //
-// With no transaction under way it is time at once. With n, when there is enough for a full one or the oldest write that can
-// go has waited n times linger: transactions that are durable quickly are few and large, and of those that wait for a standby
-// far away many are under way.
+// If no transaction is running, the next is due at once. With n running, it is due when it is full, or when its oldest
+// write has waited n times linger. So fast commits give a few large transactions, and a distant standby gives many
+// concurrent ones.
 //
-// A database that has committed nothing for a while has to find its feet, above all one that has just become primary, with all the writes that
-// were held: many transactions at once would each have to wait for all the others, and be it for a connection.
+// After an idle spell, next starts few transactions. More would only queue behind each other, if only for a connection.
+// This matters most on a new primary, which gets all the held writes at once.
 func (q *waiting) next(now time.Time) (b batch, look time.Time, open bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -148,24 +149,25 @@ func (q *waiting) next(now time.Time) (b batch, look time.Time, open bool) {
 		q.busy[id] = struct{}{}
 	}
 	q.flying++
-	q.armed = true // whoever took this looks again
+	q.armed = true // the caller will call next again
 	return b, time.Time{}, true
 }
 
-// A store that has committed nothing for longer than awake is given coldLinger times as much time for each transaction.
+// If nothing was committed for longer than awake, linger is multiplied by coldLinger.
 const (
 	awake      = time.Second
 	coldLinger = 10
 )
 
-// maxPassed bounds how many items that cannot go are passed over in search of some that can, in transactions' worth. Behind
-// more than that, what is free waits until a transaction ends.
+// maxPassed bounds how many blocked items readyLocked skips, in multiples of maxItems. Free writes further back wait
+// until a transaction ends.
 const maxPassed = 4
 
-// readyLocked finds what may go now, in order and up to maxItems items, but at least one write.
+// readyLocked collects the writes that may start now, in order, up to maxItems items. The first write may exceed that
+// limit.
 func (q *waiting) readyLocked() batch {
 	b := batch{holds: make(map[uint64]struct{}, min(q.items, q.maxItems))}
-	var behind map[uint64]struct{} // subjects of writes that were passed over
+	var behind map[uint64]struct{} // subjects of skipped writes
 	passed := 0
 	for e := q.queue.Front(); e != nil && passed < maxPassed*q.maxItems; e = e.Next() {
 		p := e.Value.(*pending)
@@ -193,7 +195,7 @@ func (q *waiting) readyLocked() batch {
 	return b
 }
 
-// free tells whether nothing that the write speaks of is under way or is spoken of by a write that it must not overtake.
+// free reports whether the write shares no subject with a running transaction or a skipped write.
 func (q *waiting) free(p *pending, behind map[uint64]struct{}) bool {
 	for _, id := range p.subjects {
 		if _, is := q.busy[id]; is {
@@ -206,7 +208,7 @@ func (q *waiting) free(p *pending, behind map[uint64]struct{}) bool {
 	return true
 }
 
-// end says that a transaction is over, and whether it was committed.
+// end releases the stores of a finished transaction, and records the time if it committed.
 func (q *waiting) end(b batch, committed bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -221,7 +223,7 @@ func (q *waiting) end(b batch, committed bool) {
 	q.notify()
 }
 
-// close lets nothing more in. What waits goes as soon as it can.
+// close refuses new writes. Queued writes start as soon as possible.
 func (q *waiting) close() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
