@@ -15,11 +15,11 @@ import (
 	"github.com/shortline/shortline/replication"
 )
 
-// AdminKeyFile is where the first admin key is kept in the data folder: the key alone.
+// AdminKeyFile is the file in the data folder that holds the first admin key, and nothing else.
 const AdminKeyFile = "admin.key"
 
-// firstKey makes and shows the first admin key of a deployment that has no keys at all. A node outside the primary
-// region makes none: keys come to it with everything else.
+// firstKey creates and shows the first admin key if the deployment has no keys. A node outside the primary region
+// creates none, because it gets its keys by replication.
 func (n *Node) firstKey(ctx context.Context) error {
 	if primary, _ := n.primary(); !primary {
 		return nil
@@ -30,7 +30,7 @@ func (n *Node) firstKey(ctx context.Context) error {
 		return nil
 	}
 	if len(keys) > 0 {
-		// Another node may have made one a moment ago. Whoever is told that this node is ready must find it valid here.
+		// Another node may have just created the key. It must be valid here before this node reports ready.
 		bounded, cancel := context.WithTimeout(ctx, 5*time.Second)
 		defer cancel()
 		if newest, err := n.feed.Ahead(bounded); err == nil {
@@ -50,8 +50,9 @@ func (n *Node) firstKey(ctx context.Context) error {
 	return n.cfg.AdminKey(secret)
 }
 
-// makeAdminKey makes an admin key and returns its secret form. The key is in a file of mode 0600 before it is valid: a
-// crash in between leaves a file whose key the next start takes up, never a valid key that nobody knows.
+// makeAdminKey creates an admin key and returns its secret form. It writes the key to a file of mode 0600 before the
+// key becomes valid. After a crash in between, the next start uses the key from the file. So there is never a valid key
+// that nobody knows.
 func makeAdminKey(ctx context.Context, writer replication.Writer, dir string) (string, replication.Token, error) {
 	var none replication.Token
 	path := filepath.Join(dir, AdminKeyFile)

@@ -6,7 +6,7 @@ import (
 	"sync"
 )
 
-// auditor is where administrators' deeds are written down.
+// auditor returns the audit log for administrators' actions.
 func (n *Node) auditor() *slog.Logger {
 	switch n.cfg.AuditLog {
 	case "":
@@ -17,7 +17,7 @@ func (n *Node) auditor() *slog.Logger {
 	return slog.New(slog.NewJSONHandler(&auditFile{path: n.cfg.AuditLog, fallback: n.log}, nil))
 }
 
-// auditFile appends to a file, which is made anew when it is moved away. Events are rare, so it is opened for each.
+// auditFile appends to a file, and recreates it if it was moved away. Events are rare, so each one opens the file.
 type auditFile struct {
 	path     string
 	fallback *slog.Logger // gets the events, and the error, while the file cannot be written

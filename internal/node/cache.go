@@ -10,12 +10,12 @@ import (
 	"github.com/shortline/shortline/replication/rediscache"
 )
 
-// firstLineage is that of a database whose history never forked.
+// firstLineage is the lineage of a database whose history never forked.
 const firstLineage = 1
 
-// followLineage tells the cache of forks, until ctx ends: values cached before one may be of lost writes. It waits
-// until the region's database follows the new history, since what is read from it afterwards counts as of the new
-// lineage.
+// followLineage reports forks to the cache until ctx ends, because values cached before a fork may come from lost
+// writes. It first waits until the region's database follows the new history, since later reads are cached under the
+// new lineage.
 func (n *Node) followLineage(ctx context.Context) error {
 	for more := true; more; more = sleep(ctx, 100*time.Millisecond) {
 		s, applied := n.control.plane.state(), n.feed.Applied()
@@ -26,7 +26,7 @@ func (n *Node) followLineage(ctx context.Context) error {
 	return nil
 }
 
-// newCache puts Redis Cluster before the database, for details. It is nil where no Redis is named.
+// newCache puts Redis in front of the database, for store details. It returns nil if no Redis is configured.
 func (n *Node) newCache(ctx context.Context, catalog *edge.Catalog) (*rediscache.Cache, error) {
 	c := n.cfg
 	if len(c.Redis.Addrs) == 0 {
@@ -44,7 +44,7 @@ func (n *Node) newCache(ctx context.Context, catalog *edge.Catalog) (*rediscache
 	return rediscache.New(ctx, cfg, n.store)
 }
 
-// hearRedis asks Redis how it is, now and then, for those who ask this node.
+// hearRedis polls the health of Redis, for /readyz.
 func (n *Node) hearRedis(ctx context.Context) error {
 	for more := true; more; more = sleep(ctx, 5*time.Second) {
 		call, cancel := context.WithTimeout(ctx, 2*time.Second)
@@ -58,7 +58,7 @@ func (n *Node) hearRedis(ctx context.Context) error {
 	return nil
 }
 
-// rates are counted together by the nodes that share a Redis.
+// rates returns the rate counters that nodes share through Redis, or nil without Redis.
 func (n *Node) rates() edge.Sharer {
 	if n.cache == nil {
 		return nil // not a nil *Cache
@@ -66,7 +66,8 @@ func (n *Node) rates() edge.Sharer {
 	return n.cache
 }
 
-// tap is the catalog with a second reader of its changes, which comes first: it needs the former places of stores.
+// tap wraps the catalog with a second reader of its changes. That reader runs first, because it needs the stores' old
+// locations.
 type tap struct {
 	*edge.Catalog
 	apply func(changes []shortline.Change)

@@ -26,9 +26,9 @@ func (c *Config) validateCluster(f *faults) {
 	f.when(err != nil, "--deployment %q must be 1 to 64 letters, digits, '-', '_' or '.'", c.Deployment)
 }
 
-// wiring is what a node is told by whoever decides which region takes writes. All of it may change while the node runs.
+// wiring connects a node to whatever decides which region takes writes. The answers may change while the node runs.
 type wiring struct {
-	// identity is what this node shows to others (nil: no TLS).
+	// identity is this node's certificate for other nodes (nil: no TLS).
 	identity  *pki.Identity
 	directory forward.Directory
 	// roams says that another region may be the primary, now or later.
@@ -37,14 +37,15 @@ type wiring struct {
 	ownDatabase bool
 	// gate says whether writes may be acknowledged here (nil: always).
 	gate replication.Gate
-	// quorum tells whether a standby has to confirm writes (nil: nobody has promised that).
+	// quorum reports whether a standby must confirm writes (nil: this is not promised).
 	quorum func() bool
 	// lineage and forkOf tell which history counts (nil: it never forks).
 	lineage func() replication.Lineage
 	forkOf  func(epoch uint64) (lsn uint64, known bool)
-	// state is what the control plane agreed on, nil while that is not known (nil: there is none).
+	// state returns the control plane's agreed state, or nil while it is unknown. The field is nil without a control
+	// plane.
 	state func() *regions.State
-	// plane is this node's part in what several regions agree on (nil: one region, or a primary that never changes).
+	// plane is this node's part of the control plane (nil: one region, or a fixed primary).
 	plane *plane
 }
 
@@ -62,7 +63,7 @@ func (n *Node) wire(id *pki.Identity) (wiring, error) {
 	return w, nil
 }
 
-// staticControl is for a primary that never changes: this region, or that of the nodes of --forward-to.
+// staticControl returns the wiring for a fixed primary: this region, or the region of the --forward-to nodes.
 func (c *Config) staticControl() wiring {
 	if len(c.ForwardTo) == 0 {
 		return wiring{directory: forward.StaticDirectory{Region: c.region()}}
@@ -80,7 +81,7 @@ func (n *Node) primary() (primary bool, epoch uint64) {
 	return ok && region == n.cfg.region(), epoch
 }
 
-// local is the batcher of a node, which waits for a lease that is on its way.
+// local writes through the node's batcher, after waiting for a pending lease.
 type local struct{ n *Node }
 
 // Submit is part of replication.Writer.
@@ -91,7 +92,7 @@ func (l local) Submit(ctx context.Context, w replication.Write) (replication.Res
 	return l.n.batcher.Submit(ctx, w)
 }
 
-// newWriter makes what stands between requests and the batcher: it commits here, or forwards to the primary region.
+// newWriter creates the router between requests and the batcher. It commits here, or forwards to the primary region.
 func (n *Node) newWriter() (err error) {
 	cfg := forward.RouterConfig{Region: n.cfg.region(), Directory: n.control.directory, Local: local{n},
 		Hold: n.cfg.Edge.WriteHold, Log: n.log, Registerer: n.registry}
@@ -109,7 +110,7 @@ func (n *Node) newWriter() (err error) {
 	return nil
 }
 
-// newHead makes what tells how far the primary is, from here or from a node of its region.
+// newHead creates the reader of the primary's head. It reads locally, or asks a node of the primary region.
 func (n *Node) newHead() (head *forward.PrimaryHead, err error) {
 	head = &forward.PrimaryHead{Region: n.cfg.region(), Directory: n.control.directory, Local: n.localHead}
 	if n.control.roams {
@@ -120,7 +121,7 @@ func (n *Node) newHead() (head *forward.PrimaryHead, err error) {
 	return head, nil
 }
 
-// localHead asks the database for writes how far it is, and then whether this region still may speak for the primary.
+// localHead reads the head of the database for writes. Afterwards it checks that this node still holds its lease.
 func (n *Node) localHead(ctx context.Context) (head replication.Head, err error) {
 	if l, ok := n.store.(replication.Leader); ok {
 		head, err = l.PrimaryHead(ctx)
@@ -133,7 +134,7 @@ func (n *Node) localHead(ctx context.Context) (head replication.Head, err error)
 	return head, err
 }
 
-// newPeer makes the listener for what nodes of other regions forward and ask, where there is to be one.
+// newPeer creates the server for forwarded writes and requests from other regions, if --cluster-listen is set.
 func (n *Node) newPeer() (err error) {
 	if n.cfg.ClusterListen == "" {
 		return nil

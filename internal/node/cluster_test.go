@@ -10,7 +10,7 @@ import (
 	"github.com/shortline/shortline/replication"
 )
 
-// reader is a database of which only the head is asked, which takes until the lease is over.
+// reader is a fake database that only returns its head. The lease ends during that call.
 type reader struct {
 	replication.Store
 	lapse func()
@@ -21,12 +21,12 @@ func (r reader) Head(context.Context) (replication.Head, error) {
 	return replication.Head{Epoch: 7}, nil
 }
 
-// leader is one that is asked as the primary.
+// leader is a reader that is asked as the primary.
 type leader struct{ reader }
 
 func (l leader) PrimaryHead(ctx context.Context) (replication.Head, error) { return l.Head(ctx) }
 
-// A strong read rests on a head that is told under the lease: one that ends while the database is asked counts no more.
+// A strong read needs a head that was read under the lease. If the lease ends during the query, the head is invalid.
 func TestHeadNeedsTheLease(t *testing.T) {
 	for _, lapses := range []bool{false, true} {
 		var over bool
@@ -58,7 +58,7 @@ func TestNeedsStandby(t *testing.T) {
 	}{
 		{"nothing is agreed on", nil, false, true},
 		{"nothing is agreed on, and it will be async", nil, true, false},
-		{"quorum", in(regions.Quorum), true, true}, // the flag counts no more
+		{"quorum", in(regions.Quorum), true, true}, // the agreed state overrides the flag
 		{"degraded", in(regions.Degraded), false, true},
 		{"async", in(regions.Async), false, false},
 	} {

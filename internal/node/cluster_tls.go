@@ -13,13 +13,13 @@ import (
 	"github.com/shortline/shortline/internal/pki"
 )
 
-// Identity says how a process of a deployment shows others that it belongs to it, beside the cluster key.
+// Identity configures the certificate that proves a process belongs to its deployment, in addition to the cluster key.
 type Identity struct {
 	pki.Files
-	Insecure bool // listeners for other nodes may be open
+	Insecure bool // allows unsecured listeners for other nodes
 }
 
-// On tells whether there is to be a certificate.
+// On reports whether a certificate is configured.
 func (s *Identity) On() bool { return s.CA != "" || s.Cert != "" || s.Key != "" }
 
 // Validate reports a fault of the settings.
@@ -34,13 +34,15 @@ func (s *Identity) Validate() error {
 	return nil
 }
 
-// RefusePlain is about a listener for other nodes that needs TLS, since it says what is not for everybody.
+// RefusePlain returns an error if a listener with private traffic between nodes lacks TLS. Loopback addresses and
+// --insecure are exempt.
 func (s *Identity) RefusePlain(flag, addr string) error {
 	return s.refuseOpen(flag, addr, s.On(), "what it says is not encrypted: "+
 		"give --cluster-tls-ca, --cluster-tls-cert and --cluster-tls-key, made with \"shortline ca\"")
 }
 
-// refuseOpen is about a listener for other nodes: beyond loopback it must be secured unless --insecure is said.
+// refuseOpen returns an error if a listener for other nodes is not secured. Loopback addresses and --insecure are
+// exempt.
 func (s *Identity) refuseOpen(flag, addr string, secured bool, remedy string) error {
 	if addr == "" || secured || s.Insecure || onlyLoopback(addr) {
 		return nil
@@ -49,8 +51,8 @@ func (s *Identity) refuseOpen(flag, addr string, secured bool, remedy string) er
 		"or say --insecure where everybody in the network may be trusted", flag, addr, remedy)
 }
 
-// onlyLoopback tells whether an address is surely reached from this machine alone. Names but localhost are not looked
-// up.
+// onlyLoopback reports whether addr is certain to be reachable only from this machine. It accepts "localhost", but
+// resolves no names.
 func onlyLoopback(addr string) bool {
 	host, _, err := net.SplitHostPort(addr)
 	if err != nil {
@@ -60,7 +62,7 @@ func onlyLoopback(addr string) bool {
 	return host == "localhost" || err == nil && ip.Unmap().IsLoopback()
 }
 
-// Load reads the certificate; nil where there is none to be used.
+// Load reads the certificate. It returns nil if none is configured.
 func (s *Identity) Load(deployment, region string, log *slog.Logger, r prometheus.Registerer) (*pki.Identity, error) {
 	if !s.On() {
 		return nil, nil
@@ -82,7 +84,7 @@ func (s *Identity) Load(deployment, region string, log *slog.Logger, r prometheu
 	return id, nil
 }
 
-// expiry tells monitoring when a certificate ends.
+// expiry returns a gauge of a certificate's expiry time.
 func expiry(use string, expires func() time.Time) prometheus.Collector {
 	return prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "shortline_certificate_expiry_timestamp_seconds",
 		Help:        "When the certificate in use, or the list of revoked ones, ends, by what it is for.",

@@ -16,8 +16,8 @@ import (
 	"github.com/shortline/shortline/regions/failover"
 )
 
-// Config is what a node is told. Its fields are named like the flags of "shortline serve", whose help explains them and
-// whose defaults it has to be given; errors name those flags.
+// Config holds a node's settings. Its fields are named after the flags of "shortline serve", and the help explains
+// them. The caller must supply the flags' defaults. Errors name those flags.
 type Config struct {
 	Edge                     edge.Config // Validate completes it
 	Listen, AdminListen      string
@@ -30,7 +30,7 @@ type Config struct {
 	Demo, DemoPast, Simulate bool
 	SimulateRate             float64
 
-	// Stores, queues and keys are in PostgreSQL where its DSN is given, else in a file in Data.
+	// Stores, queues and keys are in PostgreSQL if its DSN is set, and otherwise in a file in Data.
 	Data                                     string
 	Postgres, PostgresReplica, PostgresOwner string // DSNs
 	PostgresConns, CommitsInFlight           int
@@ -44,16 +44,16 @@ type Config struct {
 	GossipListen, GossipAdvertise, GossipKeyFile string
 	GossipKeys, Join                             []string
 
-	// Map is the PMTiles file of the street map; "": none.
+	// Map is the PMTiles file of the street map, or "" for none.
 	Map string
 
-	// How clients are led to the nearest region.
+	// How clients are routed to the nearest region.
 	RegionPoint, GeoIP        string
 	Capacity, SteerMargin     float64 // requests a second, kilometres
 	TrustProxies, PublicAddrs []string
 	DNS                       dnsserver.Config
 
-	// Several regions that agree on which of them takes writes.
+	// How several regions agree on which of them takes writes.
 	ControlListen, Practice            string
 	ControlVoters, DBAgents, Places    map[string]string
 	LeaseTTL, LeaseEvery, DegradeAfter time.Duration
@@ -61,19 +61,20 @@ type Config struct {
 
 	// Stderr gets the log.
 	Stderr io.Writer
-	// AdminKey shows the first admin key of a deployment. No other call has it again.
+	// AdminKey shows the first admin key of a deployment. No later call reveals the key again.
 	AdminKey func(secret string) error
-	// Ready is called once the node answers at the URL, or a witness at the address.
+	// Ready is called once the node answers at the URL. A witness passes its address instead.
 	Ready func(url string) error
-	// Controller changes what a controller works with, so that tests can freeze it at its steps. It is nil in service.
+	// Controller replaces the controller's dependencies, so that tests can freeze it at its steps. It is nil in
+	// production.
 	Controller func(failover.Deps) failover.Deps
 }
 
-// Validate reports every fault at once, in one line, before anything starts. It completes Edge, so New needs it.
+// Validate reports all faults in one line, before anything starts. It also completes Edge, so call it before New.
 func (c *Config) Validate() error {
 	c.Edge.NoPublicAdmin = !c.PublicAdmin
 	var f faults
-	if c.Witness { // which has no clients and no part in gossip, whatever settings it shares with nodes
+	if c.Witness { // a witness has no clients and no gossip, even if it shares settings with nodes
 		c.Edge.Steer = edge.SteerConfig{}
 	} else {
 		c.completePlace(&f)
@@ -106,10 +107,10 @@ func (c *Config) Validate() error {
 	return nil
 }
 
-// faults are what is wrong with settings; nil ones do not count.
+// faults collects errors in the settings. Nil entries are ignored.
 type faults []error
 
-// when adds a fault where there is one.
+// when adds a fault if bad is true.
 func (f *faults) when(bad bool, format string, args ...any) {
 	if bad {
 		*f = append(*f, fmt.Errorf(format, args...))
@@ -123,7 +124,7 @@ func isAddress(s string) bool {
 
 func (c *Config) region() regions.ID { return regions.ID(c.Edge.Region) }
 
-// name is this node's, unique in the deployment and the same after a restart.
+// name returns this node's name. It is unique in the deployment and stable across restarts.
 func (c *Config) name() string {
 	if c.NodeName != "" {
 		return c.NodeName
@@ -134,7 +135,7 @@ func (c *Config) name() string {
 			host = name
 		}
 	}
-	if port == "" { // a node alone
+	if port == "" { // a single node
 		return c.Edge.Region + "/" + host
 	}
 	return c.Edge.Region + "/" + net.JoinHostPort(host, port)
@@ -143,7 +144,7 @@ func (c *Config) name() string {
 // Size is a number of bytes with the units KiB, MiB and GiB.
 type Size int
 
-// String has the largest unit that fits.
+// String uses the largest unit that divides the size.
 func (b Size) String() string {
 	for _, u := range byteUnits {
 		if b >= u.size && b%u.size == 0 {

@@ -12,7 +12,7 @@ import (
 	"github.com/shortline/shortline/replication"
 )
 
-// loadDemo puts the demo stores into a store that is empty.
+// loadDemo inserts the demo stores if the database has no stores.
 func (n *Node) loadDemo(ctx context.Context) error {
 	empty := true
 	err := n.eachStore(ctx, func(shortline.Store) bool {
@@ -68,7 +68,7 @@ func (n *Node) eachStore(ctx context.Context, each func(shortline.Store) bool) e
 	}
 }
 
-// runSimulator moves the queues of the stores that there are now until ctx ends.
+// runSimulator simulates the queues of the current stores until ctx ends.
 func (n *Node) runSimulator(ctx context.Context) error {
 	var stores []shortline.Store
 	err := n.eachStore(ctx, func(st shortline.Store) bool {
@@ -93,13 +93,13 @@ func (n *Node) runSimulator(ctx context.Context) error {
 	return simulator.Run(ctx)
 }
 
-// demoPast reads the past of stores. For those of the demo it is invented before their first real hour.
+// demoPast reads the history of stores. For demo stores it invents the history before their first real hour.
 type demoPast struct {
 	real     edge.Rollups
 	invented *demo.Past
 }
 
-// past is that of the node's stores.
+// past returns the source of the stores' history.
 func (n *Node) past() (edge.Rollups, error) {
 	if !n.cfg.DemoPast && !(n.cfg.Demo && n.cfg.Simulate) {
 		return n.store, nil
@@ -127,7 +127,7 @@ func (p *demoPast) Rollups(ctx context.Context, id shortline.StoreID, from, to t
 	return append(p.invented.Rollups(id, from, to), real...), nil
 }
 
-// report writes simulated updates as any client's; a store that is gone is no error.
+// report writes simulated updates as a client would. A deleted store is not an error.
 func (n *Node) report(ctx context.Context, updates []shortline.QueueUpdate) error {
 	items := make([]replication.Item, len(updates))
 	for i := range updates {

@@ -15,7 +15,7 @@ import (
 	"github.com/shortline/shortline/regions/gossip"
 )
 
-// newGossip makes this node's part in the gossip, nil where there is none.
+// newGossip sets n.gossip if --gossip-listen is set.
 func (n *Node) newGossip() (err error) {
 	c := n.cfg
 	if c.GossipListen == "" {
@@ -43,7 +43,7 @@ func (c *Config) gossipConfig(keys []string) gossip.Config {
 		Keys: keys, Region: c.region(), Name: c.NodeName}
 }
 
-// status is what this node tells the others of itself.
+// status returns what this node gossips about itself.
 func (n *Node) status() regions.NodeStatus {
 	c := n.cfg
 	url := c.Edge.Steer.URL
@@ -68,7 +68,7 @@ func (n *Node) status() regions.NodeStatus {
 	return out
 }
 
-// rateMeter makes a rate of a counter, smoothed over some ten seconds.
+// rateMeter turns a counter into a rate, smoothed over about ten seconds.
 type rateMeter struct {
 	mu   sync.Mutex
 	last uint64    // guarded by mu
@@ -91,7 +91,7 @@ func (m *rateMeter) measure(count uint64, now time.Time) float64 {
 	return m.rate
 }
 
-// view is what is known of all regions; nil without gossip.
+// view returns the source of this node's view of all regions, or nil without gossip.
 func (n *Node) view() func() *regions.View {
 	if n.gossip == nil {
 		return nil
@@ -99,7 +99,7 @@ func (n *Node) view() func() *regions.View {
 	return n.gossip.View
 }
 
-// notes are what /readyz tells of other nodes, and of what this one can do without.
+// notes returns what /readyz reports about other nodes, and about parts that this node can run without.
 func (n *Node) notes() map[string]func() string {
 	notes := map[string]func() string{}
 	if n.gossip != nil {
@@ -131,8 +131,8 @@ func (n *Node) notes() map[string]func() string {
 	return notes
 }
 
-// gossiping is the order of stopping for gossip: the others learn at once that this node stops, and it leaves when its
-// requests are done.
+// gossiping runs gossip and stops it in two steps. The others learn at once that this node is stopping, but it leaves
+// only when its requests are done.
 func (n *Node) gossiping(alive, serving context.Context) error {
 	stop := context.AfterFunc(alive, n.gossip.Refresh)
 	defer stop()

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// readGossipKeys reads the file of --gossip-key-file: a key a line, empty lines and those that begin with # left out.
+// readGossipKeys reads --gossip-key-file, one key per line. It skips empty lines and lines that begin with #.
 func readGossipKeys(path string) ([]string, error) {
 	text, err := os.ReadFile(path)
 	if err != nil {
@@ -27,7 +27,7 @@ func readGossipKeys(path string) ([]string, error) {
 	return keys, nil
 }
 
-// secrets are the keys for gossip in the order of their use: of the file, else of the flags, else the cluster keys.
+// secrets returns the gossip keys in order of use. It prefers the file, then the flags, then the cluster keys.
 func (c *Config) secrets() ([]string, error) {
 	switch {
 	case c.GossipKeyFile != "":
@@ -38,8 +38,8 @@ func (c *Config) secrets() ([]string, error) {
 	return c.ClusterKeys, nil
 }
 
-// followGossipKeys uses the keys of --gossip-key-file whenever it changes, until ctx ends. A file that cannot be used
-// leaves those before in force.
+// followGossipKeys reloads --gossip-key-file whenever it changes, until ctx ends. If the file is unusable, the previous
+// keys stay in force.
 func (n *Node) followGossipKeys(ctx context.Context, every time.Duration) error {
 	last, _ := n.cfg.secrets()
 	said := ""

@@ -8,8 +8,8 @@ import (
 	"syscall"
 )
 
-// TakeHangups keeps SIGHUP from ending the process, until stop is called. Operators send it to have files read again.
-// Those are read whenever they change, so the process only says so and goes on.
+// TakeHangups keeps SIGHUP from ending the process, until stop is called. Operators send it to reload files. Files
+// already reload whenever they change, so the process only logs that.
 func TakeHangups(log *slog.Logger) (stop func()) {
 	asked := make(chan os.Signal, 1)
 	signal.Notify(asked, syscall.SIGHUP)

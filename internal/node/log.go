@@ -22,8 +22,8 @@ func (l Log) Validate() error {
 	return err
 }
 
-// Open makes the log of a process, and the registry of its metrics with what every process tells of itself. In JSON
-// each line has the process under the key self, so that lines of many nodes can be told apart in one place.
+// Open creates a process's logger and its metrics registry, with the metrics that every process has. Each JSON line
+// names the process under the key "self", so that merged logs of many nodes can be told apart.
 func (l Log) Open(w io.Writer, version, region, node string) (*slog.Logger, *prometheus.Registry, error) {
 	log, counts, err := l.open(w)
 	if err != nil {
@@ -57,7 +57,7 @@ func (l Log) open(w io.Writer) (*slog.Logger, *logCounts, error) {
 		return slog.New(&logHandler{slog.NewTextHandler(w, &options), counts}), counts, nil
 	case "json":
 		options.ReplaceAttr = func(_ []string, a slog.Attr) slog.Attr {
-			if a.Value.Kind() == slog.KindDuration { // as in text: a bare number would be one of nanoseconds
+			if a.Value.Kind() == slog.KindDuration { // format it as the text log does, not as bare nanoseconds
 				a.Value = slog.StringValue(a.Value.Duration().String())
 			}
 			return a
@@ -67,7 +67,7 @@ func (l Log) open(w io.Writer) (*slog.Logger, *logCounts, error) {
 	return nil, nil, fmt.Errorf("--log-format %q is not text or json", l.Format)
 }
 
-// logHandler counts what is logged, and puts the trace that a line belongs to into it.
+// logHandler counts log lines and adds their trace ids.
 type logHandler struct {
 	slog.Handler
 	counts *logCounts

@@ -1,7 +1,7 @@
-// Package node is one node, wired, started and stopped in order.
+// Package node wires one node, and starts and stops its parts in order.
 //
-// It promises that what was acknowledged is committed before the node ends, and that a part that dies takes the node
-// with it. It wires packages together and knows no rule of theirs, and it must not know how settings were read.
+// It promises that acknowledged writes are committed before the node ends, and that the node stops if any part dies. It
+// connects packages without knowing their rules. It must not know how the settings were read.
 package node
 
 import (
@@ -34,7 +34,7 @@ import (
 	"github.com/shortline/shortline/replication/rediscache"
 )
 
-// Node is one node, or a voter without stores where the settings say --witness.
+// Node is one node. With --witness it is a voter without stores.
 type Node struct {
 	cfg      *Config
 	log      *slog.Logger
@@ -55,8 +55,8 @@ type Node struct {
 	peerListener  net.Listener           // for peer
 	plainListener net.Listener           // of --http-listen; nil: none
 	cache         *rediscache.Cache      // nil: none
-	redisSays     atomic.Pointer[string] // how the cache's Redis was found last, for people
-	deployment    atomic.Pointer[string] // id of the database; "": the embedded one, or one that was never reached
+	redisSays     atomic.Pointer[string] // the last health check of Redis, as text for people
+	deployment    atomic.Pointer[string] // id of the database; "" if embedded or never reached
 
 	gossip   *gossip.Gossip                     // nil: this node knows of no other
 	geoIP    *geo.GeoIP                         // nil: none
@@ -64,10 +64,10 @@ type Node struct {
 	dns      *dnsserver.Server                  // nil: none
 	rate     rateMeter
 	adminURL string
-	keyed    atomic.Bool // the first admin key is there, or need not be
+	keyed    atomic.Bool // the first admin key exists, or is not needed
 }
 
-// New makes a node of settings that have passed Validate. It opens nothing.
+// New creates a node from settings that have passed Validate. It opens nothing.
 func New(cfg *Config) (*Node, error) {
 	log, registry, err := cfg.Log.Open(cfg.Stderr, cfg.Edge.Version, cfg.Edge.Region, cfg.name())
 	if err != nil {
@@ -79,8 +79,8 @@ func New(cfg *Config) (*Node, error) {
 	return &Node{cfg: cfg, log: log, registry: registry}, nil
 }
 
-// Run lives until ctx ends. It opens what can fail first, so that a wrong address costs nothing, and everything that it
-// opened is closed in the opposite order.
+// Run runs the node until ctx ends. It first opens what can fail, so that a wrong address fails fast. It closes
+// everything in reverse order.
 func (n *Node) Run(ctx context.Context) (err error) {
 	c := n.cfg
 	defer TakeHangups(n.log)()
@@ -97,7 +97,7 @@ func (n *Node) Run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	defer func() { _ = public.Close() }() // for the ways out before the server takes it over
+	defer func() { _ = public.Close() }() // in case Run returns before the server owns the listener
 	admin, err := Listen("admin-listen", c.AdminListen)
 	if err != nil {
 		return err
@@ -174,12 +174,14 @@ func (n *Node) build(ctx context.Context, inFlight int) error {
 	if n.cache != nil {
 		target, details = tap{catalog, func(changes []shortline.Change) { n.cache.Apply(ctx, changes) }}, n.cache
 	}
-	poll := time.Duration(0) // as it is made
+	poll := time.Duration(0) // the feed's default
 	if c.Postgres == "" {
-		poll = 250 * time.Millisecond // this node alone writes to the database, and tells the feed
+		poll = 250 * time.Millisecond // only this node writes to the database, and it notifies the feed
 	}
 	forkOf := n.control.forkOf
-	if forkOf == nil && c.Postgres != "" { // a new epoch is that of a copy: of what came before it has what it shows, whatever position that had
+	// Without a control plane, a new epoch means that the database is a copy. Log positions of earlier epochs do not
+	// prove that the copy has a write.
+	if forkOf == nil && c.Postgres != "" {
 		forkOf = func(uint64) (uint64, bool) { return 0, true }
 	}
 	n.feed = replication.NewFeed(n.store, target, replication.FeedConfig{
@@ -199,21 +201,20 @@ func (n *Node) build(ctx context.Context, inFlight int) error {
 	n.server, err = edge.New(c.Edge, edge.Deps{
 		Catalog: catalog, Feed: n.feed, Writer: n.router, Details: details, Stores: n.store, Rollups: past,
 		View: n.view(), GeoIP: n.findAddr, Notes: n.notes(), Checks: n.checks(), Prepared: n.keyed.Load,
-		Operator: n.operator(),
-		Rates:    n.rates(), TLS: public, Audit: n.auditor(), Log: n.log, Metrics: n.registry, Tracing: n.tracing,
-		Streets: n.streets})
+		Operator: n.operator(), Rates: n.rates(), TLS: public, Audit: n.auditor(),
+		Log: n.log, Metrics: n.registry, Tracing: n.tracing, Streets: n.streets})
 	return err
 }
 
-// serve is where the order of starting and stopping is. Stopping: no new requests and those under way finish, then what
-// they wrote is committed, then memory stops following. A part that dies takes the node with it.
+// serve starts the parts and stops them in order. To stop, it refuses new requests and lets running ones finish. Then
+// it commits their writes, and then it stops the feed. If any part dies, the node stops.
 func (n *Node) serve(ctx context.Context, public, admin net.Listener) error {
 	group, alive := errgroup.WithContext(ctx)
 	batching, stopBatching := context.WithCancel(context.WithoutCancel(ctx))
 	following, stopFollowing := context.WithCancel(context.WithoutCancel(ctx))
 	defer stopFollowing()
 	defer stopBatching()
-	var users sync.WaitGroup // those who write
+	var users sync.WaitGroup // the parts that may write
 	use := func(part func() error) {
 		users.Add(1)
 		group.Go(func() error {
@@ -268,7 +269,7 @@ func (n *Node) serve(ctx context.Context, public, admin net.Listener) error {
 	if d, ok := n.control.directory.(*directory); ok {
 		group.Go(func() error { return d.run(following) })
 	}
-	if n.control.plane != nil { // the lease outlives those who write
+	if n.control.plane != nil { // the lease outlives the writers
 		group.Go(func() error { return n.control.plane.wait(following) })
 	}
 	if store, ok := n.store.(interface{ Run(context.Context) error }); ok {
@@ -286,8 +287,8 @@ func (n *Node) serve(ctx context.Context, public, admin net.Listener) error {
 	return err
 }
 
-// announce waits until the node answers, brings in the demo stores where they are asked for, says that it is ready, and
-// goes on as the simulator if there is one.
+// announce waits until the node can answer, loads the demo stores if configured, and reports ready. Then it runs the
+// simulator, if there is one.
 func (n *Node) announce(ctx context.Context, public, admin net.Addr) error {
 	if err := n.feed.Wait(ctx, replication.Token{}); err != nil {
 		return nil // stopped before the first snapshot was in service
@@ -297,7 +298,7 @@ func (n *Node) announce(ctx context.Context, public, admin net.Addr) error {
 		n.control.plane.known(ctx)
 	}
 	_, err := os.Stat(filepath.Join(n.cfg.Data, AdminKeyFile))
-	n.keyed.Store(err == nil) // so that a node which starts again does not wait for its database
+	n.keyed.Store(err == nil) // a restarted node need not wait for its database
 	if err := n.firstKey(ctx); err != nil || ctx.Err() != nil {
 		return err
 	}
@@ -315,14 +316,14 @@ func (n *Node) announce(ctx context.Context, public, admin net.Addr) error {
 	return n.runSimulator(ctx)
 }
 
-// prune drops what the feed and the idempotency keys no longer need, now and then.
+// prune periodically deletes old changes and expired idempotency keys.
 func (n *Node) prune(ctx context.Context) error {
 	for sleep(ctx, 5*time.Minute) {
 		now := time.Now()
 		err := n.store.Prune(ctx, now.Add(-n.cfg.FeedRetention), now)
 		switch {
 		case err == nil || ctx.Err() != nil:
-		case errors.Is(err, replication.ErrNotPrimary): // a node of the region that is does it
+		case errors.Is(err, replication.ErrNotPrimary): // a node of the primary region prunes
 			n.log.Debug("nothing was pruned from here", "err", err)
 		default:
 			n.log.Error("pruning of old changes", "err", err)

@@ -6,7 +6,7 @@ import (
 	"github.com/shortline/shortline/regions/failover"
 )
 
-// openDesk takes verbs at this node, and at a voter those of the others.
+// openDesk makes this node accept operator commands. A voter also accepts those that other nodes forward.
 func (p *plane) openDesk() {
 	leader := func() (addr, name string, ok bool) {
 		id, _ := p.node.Leader()
@@ -22,7 +22,7 @@ func (p *plane) openDesk() {
 	}
 }
 
-// room tells how what a region bears would fit into the others, by gossip.
+// room reports how a region's load would fit into the other regions, according to gossip.
 func (p *plane) room(id regions.ID) regions.Room {
 	view := p.view.Load()
 	if view == nil {
@@ -31,7 +31,7 @@ func (p *plane) room(id regions.ID) regions.Room {
 	return (*view)().RoomWithout(id)
 }
 
-// unready tells why no node of a region could take writes, by gossip.
+// unready reports why no node of a region could take writes, according to gossip.
 func (p *plane) unready(id regions.ID) string {
 	view := p.view.Load()
 	if view == nil {
@@ -40,7 +40,7 @@ func (p *plane) unready(id regions.ID) string {
 	return (*view)().Unready(id)
 }
 
-// operator is nil where there is one region.
+// operator returns the handler of operator commands, or nil without a control plane.
 func (n *Node) operator() edge.Operator {
 	p := n.control.plane
 	if p == nil {

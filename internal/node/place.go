@@ -17,7 +17,7 @@ import (
 	"github.com/shortline/shortline/regions/dnsserver"
 )
 
-// completePlace checks where the node is and how it leads clients to the nearest region, and completes Edge.Steer.
+// completePlace validates the settings for the node's location and for routing, and completes Edge.Steer.
 func (c *Config) completePlace(f *faults) {
 	steer := &c.Edge.Steer
 	if c.RegionPoint != "" {
@@ -71,7 +71,7 @@ func (c *Config) completePlace(f *faults) {
 	steer.Margin, steer.URL = cmp.Or(geo.Metres(c.SteerMargin*1000), 1), strings.TrimSuffix(steer.URL, "/")
 }
 
-// advertised is the address that others reach a listener at: the advertised host of gossip where it listens everywhere.
+// advertised returns the address at which others reach a listener. For a wildcard address it uses gossip's host.
 func (c *Config) advertised(l net.Addr) string {
 	tcp, ok := l.(*net.TCPAddr)
 	if !ok || !tcp.IP.IsUnspecified() {
@@ -87,7 +87,7 @@ func (c *Config) advertised(l net.Addr) string {
 	return dialable(l)
 }
 
-// openGeoIP reads the database of --geoip, where there is one.
+// openGeoIP reads the GeoIP database if --geoip is set.
 func (n *Node) openGeoIP() (err error) {
 	if n.cfg.GeoIP == "" {
 		return nil
@@ -136,7 +136,7 @@ func (c *Config) addrs(api string) []netip.Addr {
 	return out
 }
 
-// newDNS makes the server of --dns-listen, where there is one.
+// newDNS creates the DNS server if --dns-listen is set.
 func (n *Node) newDNS() (err error) {
 	if n.cfg.DNS.Listen == "" {
 		return nil

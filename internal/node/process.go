@@ -15,7 +15,7 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// Listen opens a TCP address; the error says what to do where it is taken or not allowed.
+// Listen opens a TCP address. If the address is in use or not allowed, the error says what to do.
 func Listen(flag, addr string) (net.Listener, error) {
 	l, err := net.Listen("tcp", addr)
 	switch {
@@ -31,7 +31,7 @@ func Listen(flag, addr string) (net.Listener, error) {
 	return l, nil
 }
 
-// dialable turns a listener's address into one that a client on this machine can use: "[::]:8080" listens everywhere.
+// dialable returns a listener's address for a client on this machine. A wildcard such as "[::]:8080" becomes loopback.
 func dialable(addr net.Addr) string {
 	if tcp, ok := addr.(*net.TCPAddr); ok && tcp.IP.IsUnspecified() {
 		return fmt.Sprintf("127.0.0.1:%d", tcp.Port)
@@ -58,7 +58,7 @@ func ServeUntil(ctx context.Context, group *errgroup.Group, server *http.Server,
 	})
 }
 
-// Monitoring answers at /metrics and /livez, and by ready at /readyz.
+// Monitoring serves /metrics and /livez, and passes /readyz to ready.
 func Monitoring(metrics prometheus.Gatherer, ready http.HandlerFunc) http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("GET /metrics", promhttp.HandlerFor(metrics, promhttp.HandlerOpts{}))
@@ -67,7 +67,7 @@ func Monitoring(metrics prometheus.Gatherer, ready http.HandlerFunc) http.Handle
 	return mux
 }
 
-// sleep waits, and is false once ctx has ended.
+// sleep waits for d. It returns false if ctx ends first.
 func sleep(ctx context.Context, d time.Duration) bool {
 	select {
 	case <-ctx.Done():

@@ -14,12 +14,11 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// plainConnections bounds those of --http-listen, of which each lives for some seconds; further ones wait.
+// plainConnections limits the connections to --http-listen. Each lasts a few seconds, and further ones wait.
 const plainConnections = 1000
 
-// plain is the handler of --http-listen. It answers an ACME authority's challenges, and redirects reads to base, the
-// URL of the API over TLS. Anything else is refused, so that a client notices that it sends keys and writes in the
-// open.
+// plain returns the handler for --http-listen. It answers ACME challenges, and redirects reads to base, the API's HTTPS
+// URL. It refuses everything else, so that a client notices that it sends keys and writes unencrypted.
 func (s *PublicTLS) plain(base string) http.Handler {
 	toTLS := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method != http.MethodGet && r.Method != http.MethodHead {
@@ -38,7 +37,8 @@ func (s *PublicTLS) plain(base string) http.Handler {
 	return toTLS
 }
 
-// secureURL is where a request belongs: at the port of base, by the same name if there may be a certificate of it.
+// secureURL returns the redirect target, on the port of base. It keeps the request's host name if this node may have a
+// certificate for it.
 func (s *PublicTLS) secureURL(base string, r *http.Request) string {
 	to, err := url.Parse(base)
 	if err != nil {

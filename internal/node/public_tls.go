@@ -27,7 +27,7 @@ type PublicTLS struct {
 	Email                  string
 	Directory, DirectoryCA string
 	HTTP                   string            // address of the port without TLS
-	manager                *autocert.Manager // of load; nil: certificates come from files
+	manager                *autocert.Manager // set by load; nil if certificates come from files
 }
 
 func (s *PublicTLS) on() bool { return s.Cert != "" || len(s.Domains) > 0 }
@@ -47,7 +47,7 @@ func (s *PublicTLS) validate(f *faults) {
 		"--acme-directory %q is not an https:// URL", s.Directory)
 }
 
-// base is the URL of an address that this node is reached at: with ACME its certificates are of names alone.
+// base returns this node's URL for addr. With ACME it uses a domain, because those certificates cover only names.
 func (s *PublicTLS) base(addr string) string {
 	if !s.on() {
 		return "http://" + addr
@@ -61,7 +61,7 @@ func (s *PublicTLS) base(addr string) string {
 	return "https://" + addr
 }
 
-// load makes the configuration of the public port, nil where it speaks without TLS.
+// load returns the TLS configuration of the public port, or nil if TLS is off.
 func (s *PublicTLS) load(data string, log *slog.Logger, r prometheus.Registerer) (*tls.Config, error) {
 	cfg := &tls.Config{MinVersion: tls.VersionTLS12, NextProtos: []string{"h2", "http/1.1"}}
 	switch {
@@ -81,11 +81,11 @@ func (s *PublicTLS) load(data string, log *slog.Logger, r prometheus.Registerer)
 		}
 		s.manager = manager
 		cfg.NextProtos = append(cfg.NextProtos, acme.ALPNProto)
-		var said atomic.Int64 // when, in Unix seconds
+		var said atomic.Int64 // when an error was last logged, in Unix seconds
 		cfg.GetCertificate = func(h *tls.ClientHelloInfo) (*tls.Certificate, error) {
 			cert, err := manager.GetCertificate(h)
-			if err != nil && isOurs(h.ServerName, s.Domains) { // of other names there is no end
-				// The manager tries again after a minute; until then each client would make a line.
+			if err != nil && isOurs(h.ServerName, s.Domains) { // errors for other names would flood the log
+				// The manager retries after a minute. Log once in that time, not once per client.
 				if last, now := said.Load(), time.Now().Unix(); now-last >= 60 && said.CompareAndSwap(last, now) {
 					log.Error("no certificate by ACME", "name", h.ServerName, "err", err)
 				}
@@ -106,7 +106,7 @@ func isOurs(name string, domains []string) bool {
 	return false
 }
 
-// newManager gets and renews certificates when they are asked for, and keeps them in a folder.
+// newManager returns a manager that obtains and renews certificates on demand, and keeps them in dir.
 func (s *PublicTLS) newManager(dir string) (*autocert.Manager, error) {
 	web := &http.Client{Timeout: 30 * time.Second}
 	if s.DirectoryCA != "" {
@@ -122,8 +122,8 @@ func (s *PublicTLS) newManager(dir string) (*autocert.Manager, error) {
 		Client:     &acme.Client{DirectoryURL: s.Directory, UserAgent: "shortline", HTTPClient: web}}, nil
 }
 
-// isAllowed refuses names for which no certificate is wanted. A private authority may look at another port than 80, and
-// name it.
+// isAllowed refuses names that need no certificate. host may include a port, because a private authority may send its
+// challenge to a port other than 80.
 func (s *PublicTLS) isAllowed(_ context.Context, host string) error {
 	if name, _, err := net.SplitHostPort(host); err == nil {
 		host = name

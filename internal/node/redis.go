@@ -12,7 +12,7 @@ import (
 	"github.com/shortline/shortline/replication/rediscache"
 )
 
-// Redis says where the Redis of the region is, alone or a cluster, and how it is spoken to.
+// Redis configures the connection to the region's Redis, which is a single server or a cluster.
 type Redis struct {
 	Addrs          []string
 	User, Password string

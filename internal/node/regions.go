@@ -70,23 +70,23 @@ func (c *Config) leaseConfig() control.LeaseConfig {
 	return control.LeaseConfig{Region: c.region(), Node: c.name(), TTL: c.LeaseTTL, Every: c.LeaseEvery}
 }
 
-// plane is this node's part in what the regions agree on.
+// plane is this node's part of the control plane.
 type plane struct {
 	cfg        *Config
 	log        *slog.Logger
 	node       *control.Node
 	lease      *control.Lease                       // nil on a witness
-	controller *failover.Controller                 // nil where this node is no voter
-	desk       *failover.Desk                       // for operators' verbs
-	view       atomic.Pointer[func() *regions.View] // of gossip, once there is one
+	controller *failover.Controller                 // nil if this node is not a voter
+	desk       *failover.Desk                       // for operator commands
+	view       atomic.Pointer[func() *regions.View] // gossip's view, once gossip exists
 	client     *peer.Client
-	listener   net.Listener // nil where this node is no voter
-	// databaseSays is what the agent of this region's database said last, for people.
+	listener   net.Listener // nil if this node is not a voter
+	// databaseSays is the last status from this region's database agent, as text for people.
 	databaseSays atomic.Pointer[string]
 
 	stop  context.CancelFunc // set by start
-	ended chan struct{}      // closed when what start began is over
-	err   error              // of what start began; read after ended
+	ended chan struct{}      // closed when run has returned
+	err   error              // the result of run; read it after ended is closed
 }
 
 // newPlane makes the parts and opens the control port.
@@ -129,8 +129,8 @@ func (n *Node) newPlane(id *pki.Identity) (*plane, error) {
 	return p, nil
 }
 
-// start lets run begin before the database is opened: a voter is needed whether its region's database works or not. The
-// caller also calls close, which joins it.
+// start calls run in a goroutine. It comes before the database is opened, because a voter is needed even when its
+// region's database is down. The caller must also call close, which waits for the goroutine.
 func (p *plane) start(ctx context.Context) {
 	ctx, p.stop = context.WithCancel(context.WithoutCancel(ctx))
 	p.ended = make(chan struct{})
@@ -140,7 +140,7 @@ func (p *plane) start(ctx context.Context) {
 	}()
 }
 
-// wait returns when what start began is over: after ctx has ended, or because it died.
+// wait blocks until run has returned. It stops run when ctx ends, but run may also fail earlier.
 func (p *plane) wait(ctx context.Context) error {
 	select {
 	case <-p.ended:
@@ -151,7 +151,7 @@ func (p *plane) wait(ctx context.Context) error {
 	return p.err
 }
 
-// known waits until the regions have agreed on anything, as all but new ones have. It returns early when ctx ends.
+// known waits until the control plane has a state, or until ctx ends. Only a new deployment has none.
 func (p *plane) known(ctx context.Context) {
 	for {
 		changed := p.node.Changed()
@@ -166,7 +166,7 @@ func (p *plane) known(ctx context.Context) {
 	}
 }
 
-// close ends what start began, and frees what it would have taken over.
+// close stops run if it was started, and closes the listener and the client.
 func (p *plane) close() {
 	if p.ended != nil {
 		p.stop()
@@ -182,8 +182,8 @@ func (p *plane) database(id regions.ID, r regions.RegionState) regions.Database 
 	return agent.NewClient(cmp.Or(p.cfg.DBAgents[string(id)], r.Agent), p.client)
 }
 
-// run takes part until ctx ends. Then it gives the lease back, hands over the leadership, and leaves, in this order.
-// Whoever acknowledges writes must have stopped before.
+// run takes part in the control plane until ctx ends. Then it releases the lease, hands over the leadership, and
+// leaves, in this order. Everything that acknowledges writes must have stopped by then.
 func (p *plane) run(ctx context.Context) error {
 	group, alive := errgroup.WithContext(context.WithoutCancel(ctx))
 	agreeing, stopAgreeing := context.WithCancel(alive)
@@ -210,7 +210,7 @@ func (p *plane) run(ctx context.Context) error {
 	return group.Wait()
 }
 
-// hearDatabase asks this region's database how it is, now and then, for those who ask this node.
+// hearDatabase polls the status of this region's database, for /readyz.
 func (p *plane) hearDatabase(ctx context.Context) {
 	id := p.cfg.region()
 	for more := true; more; more = sleep(ctx, 5*time.Second) {
@@ -225,7 +225,7 @@ func (p *plane) hearDatabase(ctx context.Context) {
 	}
 }
 
-// Check is part of replication.Gate: whether this node may acknowledge writes, and in which epoch.
+// Check implements replication.Gate. It reports whether this node may acknowledge writes, and in which epoch.
 func (p *plane) Check() (epoch uint64, err error) {
 	if epoch, err = p.lease.Check(); err != nil {
 		return 0, fmt.Errorf("%w: %w", replication.ErrNotPrimary, err)
@@ -233,12 +233,11 @@ func (p *plane) Check() (epoch uint64, err error) {
 	return epoch, nil
 }
 
-// leaseWait bounds how long a write waits for a lease that is on its way.
+// leaseWait bounds how long a write waits for a pending lease.
 const leaseWait = time.Second
 
-// awaitLease returns when this node may acknowledge writes, or when there is no point in waiting. Right after its
-// region has become primary the node has asked for the lease already, and a client sent away would come back later than
-// the lease.
+// awaitLease returns when this node may acknowledge writes, or when waiting is pointless. A node requests the lease as
+// soon as its region becomes primary. The lease then arrives sooner than a refused client would retry.
 func (p *plane) awaitLease(ctx context.Context) {
 	if p.lease == nil {
 		return
@@ -273,7 +272,7 @@ func (p *plane) Primary() (regions.ID, uint64, bool) {
 	return s.Primary, s.PrimaryEpoch, s.TakesWrites(s.Primary, s.PrimaryEpoch)
 }
 
-// state is what the regions agreed on, nil before they have.
+// state returns the agreed state, or nil if there is none yet.
 func (p *plane) state() *regions.State {
 	s := p.node.State()
 	if s.ClusterID == "" {
@@ -285,8 +284,8 @@ func (p *plane) state() *regions.State {
 // quorum tells whether a standby has to confirm writes.
 func (p *plane) quorum() bool { return needsStandby(p.state(), p.cfg.Async) }
 
-// needsStandby is true for a degraded deployment, too: it becomes whole again without anybody checking its databases'
-// settings. Before anything is agreed on, --async says what it will be.
+// needsStandby reports whether a standby must confirm writes. It is also true for a degraded deployment, which recovers
+// without another check of its databases' settings. Until there is an agreed state, --async decides.
 func needsStandby(s *regions.State, async bool) bool {
 	if s == nil {
 		return !async
@@ -294,7 +293,7 @@ func needsStandby(s *regions.State, async bool) bool {
 	return s.Durability.Mode != regions.Async
 }
 
-// directory tells where the primary is and who is there: the first by what is agreed on, the second by gossip.
+// directory finds the primary region through the control plane, and its nodes through gossip.
 type directory struct {
 	*plane
 	gossip *gossip.Gossip // nil: none; set before anything runs
@@ -324,7 +323,7 @@ func (d *directory) Nodes(id regions.ID) []forward.PeerNode {
 			silent = append(silent, node)
 		}
 	}
-	return append(nodes, silent...) // who asks only some of them asks those that are there
+	return append(nodes, silent...) // live nodes come first, for callers that try only a few
 }
 
 // Changed is part of forward.Directory.
@@ -334,13 +333,13 @@ func (d *directory) Changed() <-chan struct{} {
 	return d.changed
 }
 
-// run makes one channel of two kinds of changes, until ctx ends.
+// run signals changes of the control plane and of gossip on one channel, until ctx ends.
 func (d *directory) run(ctx context.Context) error {
 	for {
 		agreed := d.node.Changed()
 		var seen <-chan struct{}
 		if d.gossip != nil {
-			seen = d.gossip.Changed() // closed at the next change: it is asked for anew each time
+			seen = d.gossip.Changed() // each change closes the channel, so get a new one each time
 		}
 		d.mu.Lock()
 		close(d.changed)
@@ -349,7 +348,7 @@ func (d *directory) run(ctx context.Context) error {
 		select {
 		case <-agreed:
 			if d.gossip != nil {
-				d.gossip.Refresh() // routing and what the others hear of this node do not wait for the next second
+				d.gossip.Refresh() // update routing and this node's status now, not in the next second
 			}
 		case <-seen:
 		case <-ctx.Done():
@@ -358,7 +357,7 @@ func (d *directory) run(ctx context.Context) error {
 	}
 }
 
-// forks are the lineages that are known, as the store's readers need them.
+// forks returns the known lineages in the form that the store's readers need.
 func (p *plane) forks() replication.Forks {
 	s := p.node.State()
 	out := make(replication.Forks, len(s.Lineage))
@@ -371,7 +370,7 @@ func (p *plane) forks() replication.Forks {
 	return out
 }
 
-// wired is what the node's other parts need of the plane.
+// wired returns the wiring through which the node's other parts use the plane.
 func (p *plane) wired() wiring {
 	return wiring{directory: &directory{plane: p, changed: make(chan struct{})}, roams: true, ownDatabase: true,
 		gate: p, quorum: p.quorum, plane: p, state: p.state,
@@ -379,7 +378,7 @@ func (p *plane) wired() wiring {
 		forkOf:  func(epoch uint64) (uint64, bool) { return p.forks().ForkOf(epoch) }}
 }
 
-// checks are what readiness is made of beside the edge's own.
+// checks returns the readiness checks to add to the edge's own.
 func (n *Node) checks() map[string]func() error {
 	if n.control.plane == nil {
 		return nil

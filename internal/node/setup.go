@@ -15,9 +15,9 @@ import (
 	"github.com/shortline/shortline/regions/agent"
 )
 
-// setUp makes the first state, at the leader of a control plane that has none. The databases say which region is the
-// primary: it waits until every agent has answered, so that two primaries are noticed. After that it brings in,
-// drained, regions that only the settings name.
+// setUp proposes the first state if this node leads a control plane that has none. The databases' roles determine the
+// primary region. setUp waits for every agent's answer, so that it notices two primaries. Afterwards it adds any region
+// that only the settings name, as a drained region.
 func (p *plane) setUp(ctx context.Context) error {
 	for said := ""; ctx.Err() == nil; {
 		if s := p.state(); s != nil {
@@ -85,7 +85,7 @@ func (c *Config) named() []regions.Region {
 		r := regions.Region{ID: regions.ID(name), Agent: c.DBAgents[name], Witness: c.DBAgents[name] == ""}
 		r.Point, _ = regions.KnownPoint(r.ID)
 		if at, ok := c.Places[name]; ok {
-			r.Point, _ = parsePoint(at) // checked with the settings
+			r.Point, _ = parsePoint(at) // Validate has checked it
 		}
 		all[i] = r
 	}

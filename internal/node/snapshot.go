@@ -17,15 +17,16 @@ import (
 // Files in the data folder of a node whose stores are in PostgreSQL.
 const (
 	snapshotFile   = "stores.snapshot" // all rows and keys, to start from while the database is down
-	deploymentFile = "deployment.id"   // of which database that is
+	deploymentFile = "deployment.id"   // the id of the database that the snapshot came from
 )
 
-// deployed is a store that knows which database it is.
+// deployed is a store that knows its database's id.
 type deployed interface {
 	Deployment(ctx context.Context) (string, error)
 }
 
-// identify sets deployment to the id of the node's database as it says now, else as it said last; "" where neither is known.
+// identify sets n.deployment to the id of the node's database. If the database does not answer, it uses the saved id,
+// or "" if there is none.
 func (n *Node) identify(ctx context.Context) error {
 	n.deployment.Store(new(""))
 	store, ok := n.store.(deployed)
@@ -40,7 +41,7 @@ func (n *Node) identify(ctx context.Context) error {
 	known := strings.TrimSpace(string(kept))
 	id, err := store.Deployment(ctx)
 	if err != nil {
-		n.deployment.Store(&known) // whoever needs the database says what is the matter
+		n.deployment.Store(&known) // the parts that need the database report the error
 		return nil
 	}
 	if id != known {
@@ -65,8 +66,8 @@ func (n *Node) fallback() replication.Fallback {
 	return replication.FileFallback(filepath.Join(n.cfg.Data, snapshotFile), id)
 }
 
-// keepSnapshot saves the local snapshot now and then until ctx ends. A node that has started without its database, and never reached
-// it before, learns first which one it is.
+// keepSnapshot saves the local snapshot periodically until ctx ends. A node that has never reached its database first
+// waits for the database's id.
 func (n *Node) keepSnapshot(ctx context.Context) error {
 	for *n.deployment.Load() == "" {
 		if !sleep(ctx, time.Second) {

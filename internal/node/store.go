@@ -23,17 +23,16 @@ func (c *Config) validateStore(f *faults) {
 		"--commits-in-flight %d is not between 1 and 64", c.CommitsInFlight)
 }
 
-// firstPatience is for how long a node of several regions waits for a database that it has never reached. After that it serves
-// without: the other regions answer its reads.
+// firstPatience is how long a node in a multi-region deployment waits for a database that it has never reached. Then it
+// starts without the database, and the other regions answer its reads.
 const firstPatience = 3 * time.Second
 
-// openPatiently is open; where there are several regions it is tried for a minute: a standby is empty before the
-// primary's node has made the schema. Whatever else is wrong is logged at once, for it may not end by itself.
+// openPatiently calls open. With several regions it retries for a minute, because a standby is empty until the
+// primary's node has created the schema. It logs each new error at once, since other errors may be permanent.
 func (n *Node) openPatiently(ctx context.Context) (store replication.Store, inFlight int, err error) {
 	if n.cfg.Postgres != "" && sqlite.Holds(n.cfg.Data) {
-		n.log.Warn(
-			"the data folder has a database of its own, with its stores and keys, which --postgres does not use; "+
-				"to copy it into PostgreSQL stop the node and run: shortline migrate", "data", n.cfg.Data)
+		n.log.Warn("the data folder has a database of its own, with its stores and keys, which --postgres "+
+			"does not use; to copy it into PostgreSQL stop the node and run: shortline migrate", "data", n.cfg.Data)
 	}
 	said := map[string]bool{}
 	for began := time.Now(); ; {
@@ -52,7 +51,8 @@ func (n *Node) openPatiently(ctx context.Context) (store replication.Store, inFl
 	}
 }
 
-// open opens the database, a patient one also while it does not answer; inFlight is how many commits it takes at once.
+// open opens the database. If patient is set, it succeeds even while the database is down. inFlight is how many commits
+// the database takes at once.
 func (n *Node) open(ctx context.Context, patient bool) (store replication.Store, inFlight int, err error) {
 	c := n.cfg
 	if c.Postgres == "" {
@@ -73,8 +73,8 @@ func (n *Node) open(ctx context.Context, patient bool) (store replication.Store,
 	return pg, min(c.CommitsInFlight, c.PostgresConns), nil
 }
 
-// seenBefore tells whether the node has reached its database before. Only then may the node of a single region start without it: a
-// first start finds out whether everything is right.
+// seenBefore reports whether the node has ever reached its database. A single-region node may start without the
+// database only then, because the first start must verify the setup.
 func (c *Config) seenBefore() bool {
 	_, err := os.Stat(filepath.Join(c.Data, deploymentFile))
 	return err == nil

@@ -24,8 +24,8 @@ func (c *Config) validateTracing(f *faults) {
 	f.when(!(c.OTLPSample >= 0 && c.OTLPSample <= 1), "--otlp-sample %v is not between 0 and 1", c.OTLPSample)
 }
 
-// openTracing begins to export, and returns what sends the last spans. Spans wait in a bounded queue and are dropped
-// when it is full; no request waits for it.
+// openTracing starts the exporter, and returns a function that flushes the last spans. Spans wait in a bounded queue
+// and are dropped when it is full, so requests never wait.
 func (n *Node) openTracing(ctx context.Context) (stop func(), err error) {
 	c := n.cfg
 	if c.OTLPEndpoint == "" {
@@ -60,7 +60,7 @@ func (n *Node) openTracing(ctx context.Context) (stop func(), err error) {
 	}, nil
 }
 
-// countedExporter counts what becomes of spans.
+// countedExporter counts sent and failed spans.
 type countedExporter struct {
 	sdk.SpanExporter
 	sent, failed prometheus.Counter

@@ -10,7 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// runWitness runs a voter that has no stores, until ctx ends. Its admin port has what monitoring asks for.
+// runWitness runs a voter that has no stores, until ctx ends. Its admin port serves metrics and health checks.
 func (n *Node) runWitness(ctx context.Context) error {
 	admin, err := Listen("admin-listen", n.cfg.AdminListen)
 	if err != nil {
