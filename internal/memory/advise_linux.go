@@ -7,11 +7,11 @@ import (
 )
 
 const (
-	madviseHuge     = 14 // MADV_HUGEPAGE: from now on, whenever the memory is first touched or the system has time
-	madviseCollapse = 25 // MADV_COLLAPSE, since Linux 6.1: what is there already, now
+	madviseHuge     = 14 // MADV_HUGEPAGE: use huge pages later, on first touch or in the background
+	madviseCollapse = 25 // MADV_COLLAPSE, since Linux 6.1: convert the existing pages now
 )
 
-// wanted tells whether the system's administrator lets processes ask.
+// wanted reports whether the system's settings let processes ask for huge pages.
 func wanted() bool {
 	setting, err := os.ReadFile("/sys/kernel/mm/transparent_hugepage/enabled")
 	return err == nil && !strings.Contains(string(setting), "[never]")

@@ -7,21 +7,21 @@ import (
 	"runtime/metrics"
 )
 
-// usual is Go's own GOGC: a collection once as much was allocated as was left by the last one.
+// usual is Go's default GOGC: collect when the heap has doubled since the last collection.
 const usual = 100
 
-// CollectEvery has garbage collected only when at least so many bytes were allocated since the last time. What Go does
-// by itself makes a program with a small heap and many requests collect several times a second; one with a larger heap
-// is left as it is. GOGC in the environment overrides it, and GOMEMLIMIT holds all the same.
+// CollectEvery sets the minimum number of bytes allocated between garbage collections. By default, a busy program with
+// a small heap collects several times a second. Larger heaps keep Go's default. GOGC in the environment overrides this,
+// and GOMEMLIMIT still applies.
 func CollectEvery(least uint64) {
 	if os.Getenv("GOGC") == "" {
 		(&collector{least: least, percent: usual}).watch()
 	}
 }
 
-// CollectAfter has garbage collected whenever about so many bytes were allocated, however much there is beside them. Go
-// lets garbage grow as large as the rest of the heap; a program that should leave room for others does not. GOGC in the
-// environment overrides it.
+// CollectAfter makes the garbage collector run after about this many bytes of allocation, whatever the heap's size. By
+// default garbage grows as large as the live heap, which is too much for a program that should leave room for others.
+// GOGC in the environment overrides this.
 func CollectAfter(bytes uint64) {
 	if os.Getenv("GOGC") == "" {
 		(&collector{least: bytes, always: true, percent: usual}).watch()
@@ -31,18 +31,18 @@ func CollectAfter(bytes uint64) {
 // collector keeps GOGC in step with the heap.
 type collector struct {
 	least   uint64
-	always  bool // a large heap does not wait longer
+	always  bool // use the same interval for a large heap
 	percent int
 }
 
-// watch has adjust called after each collection, which is when what nobody holds is found to be gone.
+// watch arranges a call of adjust after each collection. It detects a collection by an unreachable object being freed.
 func (c *collector) watch() {
 	c.adjust()
-	gone := &struct{ self *collector }{c} // a pointer keeps it from sharing a block with others
+	gone := &struct{ self *collector }{c} // the pointer keeps this object from sharing a block with others
 	runtime.AddCleanup(gone, func(c *collector) { c.watch() }, c)
 }
 
-// share is GOGC for a heap with so many bytes in use.
+// share returns GOGC for a heap with the given live bytes.
 func (c *collector) share(live uint64) int {
 	percent := int(100 * c.least / live)
 	if c.always {
@@ -58,7 +58,7 @@ func (c *collector) adjust() {
 	if live[0].Value.Kind() == metrics.KindUint64 {
 		percent = c.share(max(1<<20, live[0].Value.Uint64()))
 	}
-	// Setting it stops the world for a moment, so small differences are let be.
+	// Setting GOGC briefly stops the world, so ignore small differences.
 	if diff := percent - c.percent; diff > c.percent/8 || -diff > c.percent/8 || percent == usual && diff != 0 {
 		c.percent = percent
 		debug.SetGCPercent(percent)

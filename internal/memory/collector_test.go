@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// A small heap is collected seldom, a large one as ever.
+// A small heap is collected rarely, and a large one at Go's default rate.
 func TestCollectEvery(t *testing.T) {
 	t.Setenv("GOGC", "")
 	defer debug.SetGCPercent(usual)

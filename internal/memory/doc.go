@@ -1,8 +1,9 @@
-// Package memory makes random reads of some hundred megabytes quicker, where the system and the processor know how: with
-// huge pages, so that the processor need not walk page tables, and by fetching ahead, so that it does not wait. And it keeps the collector from running more often than it has to.
+// Package memory speeds up random reads over hundreds of megabytes, if the system and the processor support it. Huge
+// pages save page table walks, and prefetching saves waits for memory. The package also keeps the garbage collector
+// from running more often than necessary.
 //
-// It promises that nothing but speed depends on it. It must not know what the memory is for.
+// It promises that only speed depends on it. It must not know what the memory is for.
 package memory
 
-// Block is how many bytes a PrefetchBlock is about.
+// Block is how many bytes PrefetchBlock fetches.
 const Block = 256

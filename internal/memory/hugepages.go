@@ -5,20 +5,20 @@ import "unsafe"
 // hugePage is the size of a huge page on the processors that we know.
 const hugePage = 2 << 20
 
-// dense is the part of a huge page that has to be in use before one is asked for, so that the process does not grow by
-// what lies between.
+// dense is how many bytes of a huge page must be in use before we ask for one. Otherwise the unused gaps would grow the
+// process.
 const dense = hugePage / 4
 
-// Huge gathers pieces of memory that are to lie in pages of two megabytes. Its zero value is empty.
+// Huge collects memory ranges that should use pages of two megabytes. Its zero value is empty.
 //
-// Where the system has no such pages, is out of them, or its administrator does not want them used (never in
-// /sys/kernel/mm/transparent_hugepage/enabled), nothing happens. The memory may be of Go's heap: the collector goes on as
-// ever, and what it frees and the runtime gives back to the system is given back.
+// It does nothing if the system lacks huge pages, has run out of them, or has them disabled ("never" in
+// /sys/kernel/mm/transparent_hugepage/enabled). The memory may be on Go's heap. The collector works as usual, and the
+// runtime can still return freed memory to the system.
 type Huge struct {
 	used map[uintptr]int // bytes by number of the huge page
 }
 
-// Add takes a piece of n bytes.
+// Add records the n bytes at p.
 func (s *Huge) Add(p unsafe.Pointer, n int) {
 	if s.used == nil {
 		s.used = map[uintptr]int{}
@@ -31,8 +31,8 @@ func (s *Huge) Add(p unsafe.Pointer, n int) {
 	}
 }
 
-// Advise asks for huge pages where what was added fills a good part of one, and tells how many the system gave. It takes some
-// tenths of a millisecond a page.
+// Advise asks for a huge page wherever the added ranges fill enough of one. It returns how many the system gave. Each
+// page takes a few tenths of a millisecond.
 func (s *Huge) Advise() (given int) {
 	if len(s.used) == 0 || !wanted() {
 		return 0

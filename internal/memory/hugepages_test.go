@@ -20,7 +20,7 @@ func TestHuge(t *testing.T) {
 	if sum != len(block) || len(s.used) < 8 || len(s.used) > 9 {
 		t.Errorf("%d bytes in %d pages", sum, len(s.used))
 	}
-	t.Logf("given: %d pages", s.Advise()) // as many as the system likes
+	t.Logf("given: %d pages", s.Advise()) // the system may give any number
 	for i := range block {
 		if block[i] != byte(i) {
 			t.Fatalf("byte %d changed", i)
@@ -29,7 +29,7 @@ func TestHuge(t *testing.T) {
 	runtime.KeepAlive(block)
 }
 
-// TestSparse sees that a few bytes here and there do not make the process grow.
+// TestSparse checks that a few scattered bytes do not make the process grow.
 func TestSparse(t *testing.T) {
 	block := make([]byte, 8*hugePage)
 	var s Huge

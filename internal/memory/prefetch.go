@@ -4,8 +4,8 @@ package memory
 
 import "unsafe"
 
-// Prefetch has the processor fetch the cache line at p, which will probably be read soon. It does not wait for it. What lies
-// there does not matter, nor whether anything does.
+// Prefetch asks the processor to fetch the cache line at p, which will probably be read soon. It does not wait. p need
+// not point to valid memory.
 //
 //go:noescape
 func Prefetch(p unsafe.Pointer)
