@@ -14,18 +14,18 @@ import (
 	"github.com/google/licensecheck"
 )
 
-// allowed are the licences of what the program contains: those that let it be given on under Apache-2.0. MPL-2.0 binds its own files
-// alone, which stay as they are.
+// allowed lists the licences that let us distribute the program under Apache-2.0. MPL-2.0 covers only its own files,
+// which we do not change.
 var allowed = []string{"Apache-2.0", "MIT", "MIT-0", "ISC", "BSD-2-Clause", "BSD-3-Clause", "0BSD", "Unlicense",
 	"MPL-2.0", "CC0-1.0", "Zlib", "BlueOak-1.0.0"}
 
-// data has modules that are data alone, under a licence that binds that data and not the program that reads it. The
-// record named says what it asks for.
+// data lists modules that contain only data. Their licence covers the data, not the program that reads it. The page
+// named beside each says what the licence requires.
 var data = map[string]string{
 	"github.com/ringsaturn/tzf-rel-lite": "ODbL-1.0", // docs/design/stores.md
 }
 
-// Every module of which something is in the program has a licence that is allowed.
+// Every module that is linked into the program has an allowed licence.
 func TestLicences(t *testing.T) {
 	list := exec.Command("go", "list", "-deps", "-json=Module", "./cmd/shortline")
 	list.Dir = "../.."
@@ -67,7 +67,7 @@ func TestLicences(t *testing.T) {
 	}
 }
 
-// licences names what the files in dir say that they are.
+// licences returns the licences that the files in dir declare.
 func licences(t *testing.T, dir string) []string {
 	t.Helper()
 	var found []string
@@ -104,7 +104,7 @@ func barred(found []string) (bad []string) {
 	return bad
 }
 
-// The check can fail: it knows a licence that binds what it is linked into.
+// The check can fail: it recognises a copyleft licence that would cover the whole program.
 func TestLicencesAreToldApart(t *testing.T) {
 	dir := t.TempDir()
 	text := "GNU AFFERO GENERAL PUBLIC LICENSE\nVersion 3, 19 November 2007\n\nThis program is free software: " +

@@ -9,7 +9,7 @@ import (
 
 const header = "// Package %s is for a test.\npackage %s\n"
 
-// house is a small tree that breaks no rule and uses every freedom that there is.
+// house returns a small tree that breaks no rule and uses every exception.
 func house() map[string]string {
 	doc := func(name, rest string) string { return strings.ReplaceAll(header, "%s", name) + rest }
 	own := func(dirs ...string) string {

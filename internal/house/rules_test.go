@@ -14,10 +14,13 @@ import (
 
 const module = "github.com/shortline/shortline"
 
-// packages has a row for every package that may exist: its folder, the packages of ours that it may import (. is the
-// root, * all but commands), and behind a bar the other modules (std: none; no bar: all that are not reserved). Tests
-// may import any package of ours but commands, and any module that is not reserved; the root package's tests may not
-// even that.
+// packages has a row for every package that may exist. A row lists:
+//   - the package's folder;
+//   - our packages that it may import ("." is the root, "*" is all except commands);
+//   - after a bar, the other modules that it may import ("std" is none; no bar means all that are not reserved).
+//
+// Tests may import any of our packages except commands, and any module that is not reserved. The root package's tests
+// do not get this exception.
 const packages = `
 .                      | std
 geo                    . internal/memory | github.com/uber/h3-go github.com/oschwald/maxminddb-golang
@@ -62,10 +65,11 @@ bench                  *
 cmd/shortline          *
 `
 
-// reserved modules are imported by the packages behind them and by no other, so that an engine can be replaced in one
-// place. Where a file is named, only that may; tests of its package may too. bench compares echo with a bare handler;
-// only tests use dns in cmd/shortline, where it answers an ACME authority, and excelize in storefile, where it writes
-// workbooks.
+// reserved lists modules, each followed by the only packages that may import it. So an engine can be replaced in one
+// place. If a row names a file, only that file and its package's tests may import the module.
+//
+// bench imports echo to compare it with a bare handler. In cmd/shortline only tests use dns, to answer an ACME
+// authority. In storefile only tests use excelize, to write workbooks.
 const reserved = `
 github.com/uber/h3-go                geo/cell.go
 github.com/oschwald/maxminddb-golang geo/geoip.go
@@ -89,7 +93,7 @@ github.com/xuri/excelize             storefile
 github.com/yuin/goldmark             internal/house
 `
 
-// noNames say nothing about what is inside.
+// noNames are banned names, because they say nothing about the contents.
 var noNames = []string{"util", "utils", "common", "helper", "helpers", "model", "models"}
 
 // table reads rows by their first word. A backslash joins a row with the next line.
@@ -113,12 +117,11 @@ func TestHouse(t *testing.T) {
 	}
 }
 
-// violations tells everything in which the Go files of the module break the rules, whatever their build constraints,
-// one line each. Like the go command it passes over testdata, vendor, nested modules and what begins with a dot or an
-// underscore.
+// violations returns one line for each rule violation in the module's Go files, regardless of build constraints. Like
+// the go command, it skips testdata, vendor, nested modules, and names that begin with a dot or an underscore.
 func violations(tree fs.FS) (all []string, err error) {
 	rows, owners := table(packages), table(reserved)
-	undocumented := map[string]string{} // what a folder's package comment has to begin with, or "" where it does
+	undocumented := map[string]string{} // by folder: how its package comment must begin, or "" once found
 	say := func(format string, args ...any) { all = append(all, fmt.Sprintf(format, args...)) }
 	err = fs.WalkDir(tree, ".", func(p string, d fs.DirEntry, err error) error {
 		name, dir := path.Base(p), path.Dir(p)
@@ -204,7 +207,8 @@ func importFault(p string, test, known bool, row []string, owners map[string][]s
 		}
 		return ""
 	}
-	if first, _, _ := strings.Cut(imp, "/"); !strings.Contains(first, ".") && imp != "C" { // C is none of the standard library
+	// "C" is not part of the standard library.
+	if first, _, _ := strings.Cut(imp, "/"); !strings.Contains(first, ".") && imp != "C" {
 		return ""
 	}
 	for m, by := range owners {

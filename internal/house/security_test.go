@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// What docs/security.md says was tried has a test of the name that it says.
+// Every test that docs/security.md names exists.
 func TestSecurityTestsExist(t *testing.T) {
 	page, err := os.ReadFile("../../docs/security.md")
 	if err != nil {

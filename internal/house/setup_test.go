@@ -8,8 +8,9 @@ import (
 	"testing"
 )
 
-// scripts/setup installs what is missing or too old, by what the machine has, and fails where that changes nothing: make run then starts
-// one node. Redis stands for all: a PostgreSQL of this machine would be found wherever PATH leads.
+// scripts/setup installs what is missing or too old, with the machine's package manager. It fails if that does not
+// help, and make run then starts one node. The test covers only Redis, because an installed PostgreSQL would be found
+// regardless of PATH.
 func TestSetup(t *testing.T) {
 	const old, recent = "Redis server v=6.2.14 sha=00000000:0 malloc=libc bits=64", "Redis server v=7.0.15 " +
 		"sha=00000000:0 malloc=libc bits=64"
