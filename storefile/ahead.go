@@ -8,11 +8,11 @@ import (
 	"unicode/utf8"
 )
 
-// ahead are the records of a table of which the first have been looked at. It gives them all.
+// ahead reads the first records of a table in advance. It still yields all records.
 type ahead struct {
 	tableRecords
 	seen []seenRecord
-	now  *seenRecord // the one that next gave, nil for one of tableRecords
+	now  *seenRecord // the current record; nil if it comes from tableRecords
 }
 
 type seenRecord struct {
@@ -21,7 +21,7 @@ type seenRecord struct {
 	fields [][]byte
 }
 
-// Bounds of how far a table is looked at before it is read.
+// These bound how much of a table is read in advance.
 const (
 	aheadRows  = 60
 	aheadBytes = 256 << 10
@@ -70,8 +70,8 @@ func (a *ahead) field(i int) []byte {
 	return a.tableRecords.field(i)
 }
 
-// header takes what stands above the columns' names off, and then these. They are in the record with the most names
-// that mean something, the first of them; where none has two, in the first record that says anything.
+// header consumes the header and everything above it. The header is the first record with the most known column names.
+// If no record has two known names, it is the first record that is not blank.
 func (a *ahead) header(col *columns) ([]string, error) {
 	best, most := -1, 1
 	for i, r := range a.seen {
@@ -104,7 +104,7 @@ func headerNames(names [][]byte) ([]string, error) {
 	return texts(names), nil
 }
 
-// texts are fields as people see them.
+// texts returns the fields as people see them.
 func texts(fields [][]byte) []string {
 	out := make([]string, len(fields))
 	for i, f := range fields {
@@ -117,7 +117,7 @@ func saysNothing(fields [][]byte) bool {
 	return !slices.ContainsFunc(fields, func(f []byte) bool { return cellText(string(f)) != "" })
 }
 
-// samples are the first values of a column, without empty ones.
+// samples returns the first non-empty values of a column.
 func (a *ahead) samples(column int) []string {
 	var out []string
 	for _, r := range a.seen {

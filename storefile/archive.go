@@ -12,27 +12,27 @@ import (
 	"strings"
 )
 
-// Bounds of an archive. Its end has to be known before its beginning can be read, so it is kept for a while.
+// Bounds of an archive. It must be stored temporarily, because its end is needed to read its beginning.
 const (
-	maxArchiveMemory = 4 << 20   // as much of it stays in memory, and the rest goes to a temporary file
-	maxArchiveBytes  = 256 << 20 // in all
+	maxArchiveMemory = 4 << 20   // a larger archive goes to a temporary file
+	maxArchiveBytes  = 256 << 20 // of the whole archive
 	maxUnpackedBytes = 1 << 30   // of one file inside
-	maxUnpackedTotal = 4 << 30   // of all that is read; a sheet is gone through three times
+	maxUnpackedTotal = 4 << 30   // of all reads together; a sheet is read three times
 )
 
-// archive is a ZIP archive that can be read at any place.
+// archive is a ZIP archive with random access.
 type archive struct {
 	*zip.Reader
-	file *os.File // nil where it is in memory
+	file *os.File // nil if the archive is in memory
 	left int64    // bytes that may still be unpacked
 }
 
-// isArchive tells a ZIP archive by how it begins, be it an empty one.
+// isArchive reports whether head begins a ZIP archive, even an empty one.
 func isArchive(head []byte) bool {
 	return bytes.HasPrefix(head, []byte("PK\x03\x04")) || bytes.HasPrefix(head, []byte("PK\x05\x06"))
 }
 
-// openArchive takes r in.
+// openArchive reads all of r and opens it as an archive.
 func openArchive(r io.Reader) (*archive, error) {
 	var begin bytes.Buffer
 	_, err := io.CopyN(&begin, r, maxArchiveMemory)
@@ -50,20 +50,19 @@ func openArchive(r io.Reader) (*archive, error) {
 	}
 	if a.Reader, err = zip.NewReader(all, size); err != nil {
 		a.close()
-		return nil,
-			errors.New("the archive or workbook is damaged or cut off, its table of contents at the end is missing; " +
-				"download it or save it again")
+		return nil, errors.New("the archive or workbook is damaged or cut off, " +
+			"its table of contents at the end is missing; download it or save it again")
 	}
 	return a, nil
 }
 
-// spool writes r into a temporary file that has no name any more, so that it goes with the process at the latest.
+// spool copies r to an unlinked temporary file, which disappears at the latest when the process ends.
 func spool(r io.Reader) (f *os.File, size int64, err error) {
 	f, err = os.CreateTemp("", "stores-*.zip")
 	if err != nil {
 		return nil, 0, fmt.Errorf("keep the archive for a while: %w", err)
 	}
-	_ = os.Remove(f.Name()) // where open files cannot be removed, close does it
+	_ = os.Remove(f.Name()) // if the system cannot remove an open file, close removes it
 	size, err = io.Copy(f, io.LimitReader(r, maxArchiveBytes+1))
 	if err != nil {
 		return f, size, fmt.Errorf("keep the archive for a while: %w", err)
@@ -75,7 +74,7 @@ func spool(r io.Reader) (f *os.File, size int64, err error) {
 	return f, size, nil
 }
 
-// close gives the archive's memory or file back.
+// close releases the archive's memory or file.
 func (a *archive) close() {
 	if a.file != nil {
 		_ = a.file.Close() // it was only read
@@ -84,7 +83,7 @@ func (a *archive) close() {
 	}
 }
 
-// open opens a file of the archive, whatever the case of its name.
+// open opens a file of the archive by name, ignoring case.
 func (a *archive) open(name string) (io.ReadCloser, error) {
 	for _, f := range a.File {
 		if strings.EqualFold(strings.ReplaceAll(f.Name, "\\", "/"), strings.TrimPrefix(name, "/")) {
@@ -94,7 +93,7 @@ func (a *archive) open(name string) (io.ReadCloser, error) {
 	return nil, fmt.Errorf("%s: %w", name, os.ErrNotExist)
 }
 
-// openPart opens a file of the archive, which may unpack to no more than the bounds allow.
+// openPart opens a file of the archive, and enforces the bounds on unpacked bytes.
 func (a *archive) openPart(f *zip.File) (io.ReadCloser, error) {
 	if f.Flags&1 != 0 {
 		return nil, errors.New("the archive is protected with a password; unpack it first")
@@ -122,7 +121,7 @@ func (p *part) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// newArchiveReader reads a workbook, or the file with data in another archive.
+// newArchiveReader reads a workbook, or the data file in any other archive.
 func newArchiveReader(r io.Reader, o Options) (*Reader, error) {
 	a, err := openArchive(r)
 	if err != nil {
@@ -163,7 +162,7 @@ func (a *archive) read(o Options) (*Reader, error) {
 	return newTextReader(br, o)
 }
 
-// foreignArchives are archives without stores to read, by a file in them.
+// foreignArchives are kinds of archives that cannot be read for stores. Each is recognised by a file in it.
 var foreignArchives = []struct{ file, what string }{
 	{"content.xml", "an OpenDocument file; open it and save it as .xlsx or CSV"},
 	{"xl/workbook.bin", "a binary workbook (.xlsb); open it in Excel and save it as .xlsx"},
@@ -174,7 +173,7 @@ var foreignArchives = []struct{ file, what string }{
 
 const aNumbersFile = "a Numbers file; export it as Excel or CSV (File, Export To)"
 
-// content finds what to read in an archive that is no workbook: the one file with data.
+// content finds the one data file in an archive that is not a workbook.
 func (a *archive) content() (*zip.File, error) {
 	var data, others []*zip.File
 	for _, f := range a.File {

@@ -2,8 +2,8 @@ package storefile
 
 import "strings"
 
-// cellText is the text of a cell as people see it: ="00123" is how programs keep spreadsheets from changing a number,
-// and an apostrophe how they keep them from calculating a text.
+// cellText returns the text of a cell as people see it. Programs write ="00123" to stop a spreadsheet from changing a
+// number, and a leading apostrophe to stop it from evaluating text.
 func cellText(s string) string {
 	s = strings.Trim(cleanText(s), "\x00")
 	if n := len(s); n > 3 && strings.HasPrefix(s, `="`) && s[n-1] == '"' {

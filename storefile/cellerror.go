@@ -6,13 +6,14 @@ import (
 	"github.com/shortline/shortline"
 )
 
-// cellErrors are what a spreadsheet shows where a formula fails, in English and German.
+// cellErrors are the texts that a spreadsheet shows when a formula fails, in English and German.
 var cellErrors = []string{
 	"#N/A", "#DIV/0!", "#REF!", "#VALUE!", "#NAME?", "#NUM!", "#NULL!", "#SPILL!", "#CALC!", "#FIELD!", "#GETTING_DATA",
 	"#ERROR!", "#NV", "#BEZUG!", "#WERT!", "#ZAHL!",
 }
 
-// dropErrors takes out what failed formulas left, and says so. What a store cannot do without is a fault.
+// dropErrors removes the results of failed formulas and returns notes about them. In a required field such a result is
+// a fault.
 func (v *values) dropErrors() []shortline.FieldError {
 	var notes []shortline.FieldError
 	for f := range numFields {

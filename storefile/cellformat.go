@@ -9,15 +9,15 @@ import (
 	"time"
 )
 
-// cellFormat is how a cell shows its number, as far as that matters: dates and times are numbers in a workbook, and an id
-// or a postcode may owe its zeros to the format.
+// cellFormat is the part of a cell's number format that matters here. A workbook stores dates and times as numbers, and
+// the leading zeros of an id or postcode may come from the format.
 type cellFormat struct {
 	date, time bool
-	elapsed    bool   // hours go on beyond 24
-	digits     string // letters and zeros to write the digits over: "S-0000"; "" for none
+	elapsed    bool   // hours may exceed 24
+	digits     string // a pattern whose zeros the digits replace: "S-0000"; "" for none
 }
 
-// builtinFormat is the format that every workbook has by this number.
+// builtinFormat returns the built-in format with this id.
 func builtinFormat(id int) cellFormat {
 	switch {
 	case id == 22:
@@ -40,7 +40,7 @@ var (
 
 // parseCellFormat reads a format such as "hh:mm" or "00000".
 func parseCellFormat(code string) cellFormat {
-	code, _, _ = strings.Cut(code, ";") // what follows is for negative numbers
+	code, _, _ = strings.Cut(code, ";") // the rest is for negative numbers
 	if formatElapsed.MatchString(code) {
 		return cellFormat{time: true, elapsed: true}
 	}
@@ -65,8 +65,8 @@ func parseCellFormat(code string) cellFormat {
 	return cellFormat{}
 }
 
-// show writes a cell's number as people see it, but with all of its digits. since is the number of the workbook's day 0,
-// counted from 1899-12-30.
+// show formats a cell's number as people see it, but with all its digits. since is the workbook's day 0, in days from
+// 1899-12-30.
 func (f cellFormat) show(number string, since int) string {
 	n, err := strconv.ParseFloat(number, 64)
 	if err != nil || math.IsInf(n, 0) || math.IsNaN(n) {
@@ -81,7 +81,7 @@ func (f cellFormat) show(number string, since int) string {
 	if !strings.ContainsAny(number, ".eE") {
 		return number
 	}
-	// Excel has 15 digits; what a file has beyond them is the trace of binary fractions.
+	// Excel has 15 digits. Further digits in a file are binary rounding errors.
 	n, _ = strconv.ParseFloat(strconv.FormatFloat(n, 'e', 14, 64), 64)
 	return strconv.FormatFloat(n, 'f', -1, 64)
 }
@@ -108,7 +108,7 @@ func (f cellFormat) showTime(n float64, since int) string {
 	return strings.TrimSpace(date + " " + clock)
 }
 
-// overwrite writes the digits over the zeros of the pattern from the right. Those that are too many stand at its front.
+// overwrite replaces the pattern's zeros with the digits, from the right. Extra digits go at the front.
 func overwrite(pattern, digits string) string {
 	out := []byte(pattern)
 	first := len(out)

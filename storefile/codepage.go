@@ -8,8 +8,8 @@ import (
 	"golang.org/x/text/encoding/charmap"
 )
 
-// codePages are those that a text may be in, the likeliest first. Each comes with the letters beyond A to Z of
-// languages that are written in it; a word that needs letters of two of them is none.
+// codePages are the code pages that can be detected, the likeliest first. Each lists the letters beyond A to Z of the
+// languages that use it. A word that mixes letters of two languages is not plausible.
 var codePages = []struct {
 	page      *charmap.Charmap
 	languages []string
@@ -39,13 +39,13 @@ var (
 	greek    = []string{"αβγδεζηθικλμνξοπρσςτυφχψωάέήίόύώϊϋ"}
 )
 
-// ErrEncoding says that nobody but the file's owner knows its encoding. Options.Encoding takes it; whoever offers that
-// may say so.
+// ErrEncoding means that the encoding cannot be detected, so the file's owner must name it. A caller that offers
+// Options.Encoding can point the user to it.
 var ErrEncoding = errors.New("the text is not UTF-8, and which code page it is in cannot be told for sure; " +
 	"save it as UTF-8 (in Excel: \"CSV UTF-8\")")
 
-// tellCodePage finds the code page in which the words of a text are words. Where two give other letters for words that
-// speak for neither, it is an error, but Windows-1252 wins as long as it explains nine words in ten.
+// tellCodePage finds the code page in which the words of a text are plausible. Windows-1252 wins if it explains nine
+// words in ten. It is an error if no code page does, or if the best two tie and decode a word differently.
 func tellCodePage(text []byte) (*charmap.Charmap, error) {
 	words := wideWords(text)
 	good := make([]int, len(codePages))
@@ -79,7 +79,7 @@ func tellCodePage(text []byte) (*charmap.Charmap, error) {
 	return codePages[best].page, nil
 }
 
-// wideWords lists the different words with bytes beyond ASCII, at most a few thousand.
+// wideWords lists the distinct words with non-ASCII bytes, at most a few thousand.
 func wideWords(text []byte) []string {
 	const most = 4000
 	seen := map[string]bool{}
@@ -106,8 +106,8 @@ func decodeWith(page *charmap.Charmap, word string) string {
 	return b.String()
 }
 
-// plausible tells whether a word could stand in a text of one of the languages: its letters are theirs, and no capital
-// follows a small letter. Quotes, dashes and the like may stand around it and within.
+// plausible reports whether a word could belong to one of the languages: it uses that language's letters, and no
+// capital follows a lower-case letter. Quotes, dashes and the like are allowed around and within it.
 func plausible(word string, languages []string) bool {
 	const signs = "’‘“”„‚‹›«»–—…·•°€£§®©™ºª¿¡\u00a0"
 	var wide []rune
@@ -150,8 +150,8 @@ func plausible(word string, languages []string) bool {
 	return false
 }
 
-// misplaced tells letters that a language has in some places only: õ before e in Portuguese, ì and ò at the end in
-// Italian.
+// misplaced reports whether a letter is in a position that the language does not allow. Portuguese has õ only before e.
+// Italian has ì and ò only at the end.
 func misplaced(word, language string) bool {
 	word = strings.ToLower(word)
 	if strings.ContainsRune(language, 'ã') {

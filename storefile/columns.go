@@ -21,7 +21,7 @@ func Fields() []string {
 	return names
 }
 
-// parseField knows a field by its name or, for parts of the address, its path ("address.city").
+// parseField finds a field by its name or, for parts of the address, by its path ("address.city").
 func parseField(s string) (field, bool) {
 	s = strings.TrimPrefix(strings.ToLower(strings.TrimSpace(s)), "address.")
 	for f := range numFields {
@@ -32,8 +32,8 @@ func parseField(s string) (field, bool) {
 	return 0, false
 }
 
-// fold reduces a column's name to what usual names are compared by: no case, accents, blanks and signs. service_s stays
-// as it is, for folded it would be the plural of service, which is a usual column of another meaning.
+// fold normalises a column name for comparison. It removes case, accents, spaces and punctuation. service_s is kept as
+// it is, because it would fold to "services", a common column with another meaning.
 func fold(s string) string {
 	s = strings.ToLower(strings.TrimSpace(s))
 	if s == "service_s" {
@@ -51,32 +51,31 @@ func fold(s string) string {
 	}, s)
 }
 
-// use is a field that a column may be read for; the lowest rank of a field wins.
+// use is a field that a column can supply. For each field, the lowest rank wins.
 type use struct {
 	field field
 	rank  int
 }
 
 const (
-	rankExact  = -2 // named in Options.Columns, letter for letter
-	rankFolded = -1 // named there but for case and punctuation
+	rankExact  = -2 // named exactly in Options.Columns
+	rankFolded = -1 // named there, apart from case and punctuation
 	rankID     = 0  // the usual name "id" itself
 )
 
-// columns decides which column or property is read for which field. It is filled once for CSV, and bit by bit for
-// GeoJSON.
+// columns decides which column or property supplies which field. It is filled once for CSV, and gradually for GeoJSON.
 type columns struct {
 	named   [numFields]bool // in Options.Columns
 	want    [numFields]string
 	leftOut [numFields]bool  // named there with no column
-	known   map[string][]use // GeoJSON: the uses of properties met so far
+	known   map[string][]use // GeoJSON: the uses of properties seen so far
 	used    [numFields]string
 	ignored []string
-	days    []dayColumn // the hours, where each day has its columns
-	idFrom  []field     // of which ids are made, nil where the file has them
+	days    []dayColumn // the hours, if each day has its own columns
+	idFrom  []field     // the fields that ids are made from; nil if the file has ids
 }
 
-// maxKnown bounds how many names of properties are remembered, and how long ones.
+// These bound the number and length of the property names that are remembered.
 const (
 	maxKnown      = 512
 	maxKnownBytes = 100
@@ -109,7 +108,7 @@ func newColumns(o Options) (*columns, error) {
 		c.leftOut[f] = c.want[f] == ""
 	}
 	if o.Format == GeoJSON {
-		c.named[fieldLat], c.named[fieldLng], c.named[fieldPlace] = true, true, true // and wanted from nowhere
+		c.named[fieldLat], c.named[fieldLng], c.named[fieldPlace] = true, true, true // so no property supplies them
 	}
 	return c, nil
 }
@@ -125,7 +124,7 @@ var usualUses = sync.OnceValue(func() map[string]use {
 	return all
 })
 
-// uses tells which fields a column called name may be read for.
+// uses returns the fields that a column with this name can supply.
 func (c *columns) uses(name string) []use {
 	if u, ok := c.known[name]; ok {
 		return u
@@ -150,7 +149,7 @@ func (c *columns) uses(name string) []use {
 	return out
 }
 
-// recognised counts the fields that names mean.
+// recognised counts the fields that the names map to.
 func (c *columns) recognised(names []string) int {
 	var known [numFields]bool
 	for _, name := range names {
@@ -167,8 +166,7 @@ func (c *columns) recognised(names []string) int {
 	return n
 }
 
-// match finds the column of every field in a header, -1 where there is none. samples gives the first values of a
-// column.
+// match finds the column of every field in a header, or -1. samples returns the first values of a column.
 func (c *columns) match(header []string, column *[numFields]int, samples func(int) []string) error {
 	c.find(header, column)
 	c.matchDays(header, column)
@@ -238,20 +236,20 @@ func (c *columns) checkRequired(header []string, column *[numFields]int) error {
 	return &ColumnsError{Problem: problem, Choices: []Choice{try}, Header: header}
 }
 
-// ColumnsError says that the names of the columns do not tell enough.
+// ColumnsError means that the column names are incomplete or ambiguous.
 type ColumnsError struct {
-	// Problem says what is missing or what could mean two things.
+	// Problem says what is missing or ambiguous.
 	Problem string
-	// Choices has an example of what to say, or each of the things that can be meant.
+	// Choices has an example mapping, or one mapping for each possible meaning.
 	Choices []Choice
 	// Header lists the columns to choose from, in the order of the file.
 	Header []string
 }
 
-// Choice reads a field from a column, as Options.Columns does.
+// Choice maps a field to a column, as Options.Columns does.
 type Choice struct{ Field, Column string }
 
-// Error gives the advice in the words of the command line.
+// Error gives the advice in terms of command-line flags.
 func (e *ColumnsError) Error() string {
 	var out []string
 	for _, c := range e.Choices {
@@ -267,7 +265,7 @@ func (e *ColumnsError) Error() string {
 	return e.Problem + "; say which with " + strings.Join(out, " or ")
 }
 
-// list shows a header in bounded length.
+// list formats a header, with a bound on the length.
 func list(header []string) string {
 	const most = 50
 	shown := make([]string, 0, most)

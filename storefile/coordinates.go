@@ -23,7 +23,7 @@ var (
 	longitude = axis{name: "longitude", most: 180, positive: "E", negative: "W"}
 )
 
-// plainSigns replaces what people and spreadsheets write for the signs of a number.
+// plainSigns normalises the symbols that people and spreadsheets use in numbers.
 var plainSigns = strings.NewReplacer(
 	"−", "-", "–", "-", "—", "-", "‐", "-", "‑", "-", "﹣", "-", "－", "-", "＋", "+", "．", ".", "，", ",",
 	"º", "°", "˚", "°", "′", "'", "’", "'", "‘", "'", "´", "'", "`", "'", "″", `"`, "”", `"`, "“", `"`,
@@ -59,8 +59,8 @@ var (
 )
 
 // degrees reads one coordinate as people write it: 47.3769, 47,3769, 47.3769° N, N 47°22'36.8", 47 22.61, -71.08,
-// (71.08). A comma can only be a decimal one, for no coordinate has thousands. detail says why there is none. What is
-// out of range comes back as it is.
+// (71.08). A comma is always a decimal comma, because no coordinate reaches a thousand. On failure, detail gives the
+// reason. A value out of range is returned unchanged.
 func (a axis) degrees(text string) (n float64, detail string) {
 	if n, ok := parseDecimal(text); ok {
 		return n, ""
@@ -104,7 +104,7 @@ func (a axis) degrees(text string) (n float64, detail string) {
 	return n, ""
 }
 
-// hemisphere takes the letter before or after a coordinate off.
+// hemisphere splits off the letter before or after a coordinate.
 func hemisphere(s string) (letter, rest string) {
 	if s == "" {
 		return "", s
@@ -155,8 +155,8 @@ var (
 		`^([NSEW]\s*[0-9].*?)\s*[,;]?\s*([NSEW]\s*[0-9].*)$`)
 )
 
-// readPair reads both coordinates of one text: "47.3769, 8.5417", "POINT(8.5417 47.3769)" or the address of a place on
-// a map. Latitude comes first but in POINT, and where letters say otherwise.
+// readPair reads both coordinates from one text: "47.3769, 8.5417", "POINT(8.5417 47.3769)" or a map URL. Latitude
+// comes first, except in POINT or when hemisphere letters say otherwise.
 func readPair(text string) (p point, detail string) {
 	s := plainNumber(text)
 	none := fmt.Sprintf("%q is not a place such as 48.8566, 2.3522", cut(text, 60))
@@ -200,7 +200,7 @@ func pairOf(lat, lng, none string) (p point, detail string) {
 	return p, ""
 }
 
-// projected names the map projection of a place that is far beyond any degrees, or "".
+// projected names the map projection of coordinates that are far too large to be degrees, or returns "".
 func projected(lat, lng float64) string {
 	within := func(x, y, x0, x1, y0, y1 float64) bool { return x >= x0 && x <= x1 && y >= y0 && y <= y1 }
 	if max(math.Abs(lat), math.Abs(lng)) < 10_000 {
@@ -223,7 +223,7 @@ func projected(lat, lng float64) string {
 	return ""
 }
 
-// checkPlace says what is wrong with a place that cannot be one in degrees, or returns nothing.
+// checkPlace explains why coordinates cannot be degrees, or returns nil.
 func checkPlace(p point) []shortline.FieldError {
 	if p.lat >= -90 && p.lat <= 90 && p.lng >= -180 && p.lng <= 180 {
 		return nil
@@ -238,7 +238,7 @@ func checkPlace(p point) []shortline.FieldError {
 		f, n = fieldLng, p.lng
 	}
 	if math.Abs(n) <= 360 {
-		return nil // Validate says it
+		return nil // Validate reports it
 	}
 	detail := fmt.Sprintf("%v is far beyond any place; has a spreadsheet moved its decimal point?", n)
 	return []shortline.FieldError{{Field: fields[f].path, Detail: detail}}

@@ -9,13 +9,13 @@ import (
 	"regexp"
 )
 
-// csvRecords splits lines into records. encoding/csv is not used because it takes a whole record into memory however
-// long it is, and because an open quote costs it the rest of the file.
+// csvRecords splits lines into records. It avoids encoding/csv, which buffers a whole record of any length and loses
+// the rest of the file after an unclosed quote.
 //
-// Every quote is an opening one, a closing one, half of a doubled one, or a fault. So a record that starts at a line
-// with an odd number of quotes ends, well or badly, at the next such line, and going back to the line after a bad start
-// reads no byte more than twice. Quotes in a field that begins without one are text, as spreadsheets have it, but only
-// in records of one line.
+// Every quote opens a field, closes one, is half of a doubled quote, or is a fault. So a record that starts at a line
+// with an odd number of quotes ends or fails at the next such line. Restarting at the line after a bad start therefore
+// reads no byte more than twice. Quotes inside an unquoted field are text, as in spreadsheets, but only in single-line
+// records.
 type csvRecords struct {
 	*lines
 	delim   byte
@@ -23,11 +23,11 @@ type csvRecords struct {
 	text    []byte // the fields, one after the other
 	ends    []int  // where each ends in text
 	inQuote bool
-	inText  int // the first field with a quote as text, from 1
+	inText  int // the first field with a literal quote, from 1
 }
 
-// next reads a record into text and ends and returns the line where it starts, or a *RowError with nothing lost but
-// that line, or io.EOF, or what ended the file.
+// next reads a record into c.text and c.ends, and returns the line where it starts. A *RowError loses only that line.
+// io.EOF and any other error end the file.
 func (c *csvRecords) next() (int, error) {
 	if c.skipped {
 		c.skipped = false
@@ -52,7 +52,7 @@ func (c *csvRecords) next() (int, error) {
 			return 0, err
 		}
 		if off == 0 {
-			if end == 0 { // a blank line is no record
+			if end == 0 { // a blank line is not a record
 				c.take(next, 1)
 				number--
 				continue
@@ -76,7 +76,7 @@ func (c *csvRecords) next() (int, error) {
 	}
 }
 
-// giveUp takes the record's first line off and reports the fault.
+// giveUp consumes the record's first line and reports the fault.
 func (c *csvRecords) giveUp(first int, fault string) *RowError {
 	e := rowFault(c.line, "%s", fault)
 	e.Raw = c.unquoted(bytes.TrimRight(c.view(0, first), "\r\n"))
@@ -84,7 +84,7 @@ func (c *csvRecords) giveUp(first int, fault string) *RowError {
 	return e
 }
 
-// unquoted is a line whose quotes are wrong as a record in which they are part of the text.
+// unquoted turns a line with bad quoting into a valid record in which the quotes are literal text.
 func (c *csvRecords) unquoted(line []byte) (out []byte) {
 	for i, f := range bytes.Split(line, []byte{c.delim}) {
 		if i > 0 {
@@ -95,7 +95,7 @@ func (c *csvRecords) unquoted(line []byte) (out []byte) {
 	return out
 }
 
-// parse goes on with the record in one more line. It is done unless the line ends within quotes.
+// parse adds one more line to the record. The record is done unless the line ends within quotes.
 func (c *csvRecords) parse(b []byte) (done bool, fault string) {
 	for {
 		if !c.inQuote {
@@ -196,11 +196,11 @@ func newCSV(r *bufio.Reader, maxBytes int, col *columns) (*csvRecords, error) {
 	}
 }
 
-// separatorLine tells Excel what separates the fields.
+// separatorLine matches the line that tells Excel the separator.
 var separatorLine = regexp.MustCompile(`(?i)^"?sep=([^\w\s"]|\t)"?[^\w]*$`)
 
-// findDelimiter is the character that makes the most names that mean something of one of the first lines. In a tie it
-// is the one that stands most often in the first.
+// findDelimiter returns the character that splits one of the first lines into the most known column names. In a tie,
+// the character that is most frequent in the first line wins.
 func findDelimiter(head, first []byte, maxBytes int, col *columns) byte {
 	if len(head) == headBytes {
 		head = head[:bytes.LastIndexByte(head, '\n')+1]
@@ -238,7 +238,7 @@ func delimiter(header []byte) byte {
 	return best
 }
 
-// endsInReturns tells whether lines end in lone carriage returns, as on old Macs. Line feeds within quotes do not
+// endsInReturns reports whether lines end in lone carriage returns, as on old Macs. Line feeds within quotes do not
 // count.
 func endsInReturns(head []byte) bool {
 	returns, feeds, inQuote := 0, 0, false
@@ -256,7 +256,7 @@ func endsInReturns(head []byte) bool {
 	return returns > 0 && feeds == 0
 }
 
-// returnReader has line feeds for carriage returns.
+// returnReader replaces carriage returns with line feeds.
 type returnReader struct{ r io.Reader }
 
 func (r returnReader) Read(p []byte) (int, error) {

@@ -220,7 +220,7 @@ func TestCSVLongAddressIsCutAndNoted(t *testing.T) {
 	}
 }
 
-// records is what csvRecords makes of in, with its faults left out.
+// records returns the good records that csvRecords reads from in, and the number of faults.
 func records(in []byte, delim byte, maxBytes int) (out [][]string, faults int) {
 	c := csvRecords{lines: newLines(bytes.NewReader(in), maxBytes), delim: delim}
 	for {
@@ -241,7 +241,7 @@ func records(in []byte, delim byte, maxBytes int) (out [][]string, faults int) {
 	}
 }
 
-// asEncodingCSV holds that whatever encoding/csv reads without an error is read the same here.
+// asEncodingCSV checks that csvRecords agrees with encoding/csv on any input that encoding/csv accepts.
 func asEncodingCSV(t testing.TB, in []byte) {
 	t.Helper()
 	std := csv.NewReader(bytes.NewReader(in))
@@ -268,7 +268,7 @@ func TestCSVRecordsAsEncodingCSV(t *testing.T) {
 	}
 }
 
-// countingReader counts what was read through it.
+// countingReader counts the bytes read through it.
 type countingReader struct {
 	r io.Reader
 	n int
@@ -280,7 +280,7 @@ func (c *countingReader) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// Bytes looked at must grow with the input, not with its square, whatever the quotes do.
+// The number of bytes examined must be linear in the input, not quadratic, wherever the quotes are.
 func TestCSVOpenQuotesStayLinear(t *testing.T) {
 	for _, line := range []string{
 		"\"\n", "x,\"\n", "x,\"\"\"\n", "\",\n", "x\",\",\n", "\"\n" + strings.Repeat("y\n", 20), "\",\"\n",

@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// A bare "number" or "code" can be that of the store, or a house number or a postcode. The values tell, as far as they
-// can; the rest is for whoever has the file to say.
+// A column called just "number" or "code" can hold store ids, house numbers or postcodes. Its values decide if they
+// can. Otherwise the file's owner must choose.
 
 var (
 	bareNumbers = []string{"number", "nummer", "numero", "nr", "no", "num"}
@@ -21,7 +21,7 @@ var (
 		`[A-Z]{1,2}[0-9][0-9A-Z]? ?[0-9][A-Z]{2}|[A-Z][0-9][A-Z] ?[0-9][A-Z][0-9])$`)
 )
 
-// settle decides what the values of columns tell better than their names.
+// settle uses the values of columns to decide what their names leave open.
 func (c *columns) settle(header []string, column *[numFields]int, samples func(int) []string) error {
 	if !c.named[fieldPlace] && column[fieldPlace] >= 0 {
 		if column[fieldLat] >= 0 && column[fieldLng] >= 0 || !most(samples(column[fieldPlace]), isPair) {
@@ -31,7 +31,7 @@ func (c *columns) settle(header []string, column *[numFields]int, samples func(i
 	if id := column[fieldID]; id >= 0 && !c.named[fieldID] {
 		said := func(f field) bool { return c.named[f] && column[f] == id }
 		if said(fieldHouseNumber) || said(fieldPostcode) {
-			column[fieldID] = c.nextID(header, id) // it was said what the column is
+			column[fieldID] = c.nextID(header, id) // Options.Columns assigns this column to another field
 		}
 	}
 	if err := c.settleNumber(header, column, samples); err != nil {
@@ -55,7 +55,7 @@ func (c *columns) settle(header []string, column *[numFields]int, samples func(i
 	return nil
 }
 
-// settleNumber finds out whether a column "number" has the numbers that the streets lack.
+// settleNumber decides whether a column "number" holds the house numbers that the streets lack.
 func (c *columns) settleNumber(header []string, column *[numFields]int, samples func(int) []string) error {
 	street := column[fieldStreet]
 	number := slices.IndexFunc(header, func(h string) bool { return slices.Contains(bareNumbers, fold(h)) })
@@ -74,7 +74,7 @@ func (c *columns) settleNumber(header []string, column *[numFields]int, samples 
 			return nil
 		}
 	case !repeats(values) && number == 0 && !beside:
-		return nil // a list begins with what names its rows
+		return nil // the first column usually holds the ids
 	case !repeats(values) && (number == 0 || !beside):
 		return either(header, number, "the number of the store or that of its house", fieldID, fieldHouseNumber)
 	}
@@ -85,7 +85,7 @@ func (c *columns) settleNumber(header []string, column *[numFields]int, samples 
 	return nil
 }
 
-// settleCode finds out whether a column "code" is the postcode that there is no other column for.
+// settleCode decides whether a column "code" holds the postcode, if no other column does.
 func (c *columns) settleCode(header []string, column *[numFields]int, samples func(int) []string) error {
 	code, city := column[fieldID], column[fieldCity]
 	if code < 0 || city < 0 || c.named[fieldID] || column[fieldPostcode] >= 0 || c.named[fieldPostcode] ||
@@ -118,7 +118,7 @@ func either(header []string, i int, readings string, a, b field) error {
 	}
 }
 
-// nextID is the column with the best name for an id but for one, or -1.
+// nextID returns the best-named id column other than the given one, or -1.
 func (c *columns) nextID(header []string, but int) int {
 	best, rank := -1, 0
 	for i, name := range header {
@@ -134,10 +134,10 @@ func (c *columns) nextID(header []string, but int) int {
 	return best
 }
 
-// worldwide are names of columns whose ids are like no other in the world.
+// worldwide are names of columns with globally unique ids.
 var worldwide = []string{"placekey", "globalid", "uuid"}
 
-// spareID is a column whose ids can stand in for those that are missing in the column of ids, or -1.
+// spareID returns a column that can supply the ids missing from the id column, or -1.
 func (c *columns) spareID(header []string, id int) int {
 	if id < 0 || c.named[fieldID] {
 		return -1
@@ -147,8 +147,8 @@ func (c *columns) spareID(header []string, id int) int {
 	})
 }
 
-// settleIDs decides of what ids are made where there are none: the name and the address, or the place where there is no
-// address.
+// settleIDs chooses the fields from which ids are made if the file has none: name and address, or name and place if
+// there is no address.
 func (c *columns) settleIDs(column *[numFields]int) {
 	switch {
 	case column[fieldID] >= 0:
@@ -165,7 +165,7 @@ func isPair(s string) bool {
 	return detail == "" || strings.Contains(detail, "EPSG")
 }
 
-// most tells whether more than half of the values are so.
+// most reports whether more than half of the values pass the test.
 func most(values []string, is func(string) bool) bool {
 	n := 0
 	for _, v := range values {

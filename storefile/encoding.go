@@ -16,24 +16,25 @@ import (
 	"golang.org/x/text/transform"
 )
 
-// textReader gives a text in UTF-8, whatever it was written in, without its byte order mark.
+// textReader converts a text from its encoding to UTF-8, without the byte order mark.
 //
-// A text without a mark is taken for UTF-8 until a byte comes that cannot be. What follows it then tells the code page
-// (see tellCodePage) and the rest is read in that, be it in the first line or after a million. A text that has more
-// characters in UTF-8 than bytes that are not stays UTF-8; single letters of Windows-1252 among them are read as such.
-// Bytes that nothing explains stay as they are, so that they cost only the rows that need them.
+// A text without a mark is read as UTF-8 until the first invalid byte, which may be in the first line or the millionth.
+// The bytes from there on decide the code page for the rest (see tellCodePage). A text with more multi-byte UTF-8
+// characters than invalid bytes stays UTF-8, and isolated Windows-1252 letters in it are converted. Other invalid bytes
+// are kept, so only the rows that use them are rejected.
 type textReader struct {
 	src  *bufio.Reader
 	page *charmap.Charmap // of the rest of the text, or nil for UTF-8
-	wide int              // characters of several bytes so far, counted up to enough
-	odd  bool             // a byte came that is not UTF-8, and the text stays UTF-8 all the same
+	wide int              // multi-byte characters so far; counting stops when there are enough
+	odd  bool             // an invalid byte was seen, but the text is still read as UTF-8
 	out  []byte           // decoded and not yet read
 	buf  []byte           // holds out
-	last byte             // the byte before
+	last byte             // the previous byte
 }
 
 const (
-	// headBytes of a text are looked at before it is read. There are not more, for rows may come one by one over hours.
+	// headBytes is how much of a text is examined before reading. It is small, because rows may arrive one by one over
+	// hours.
 	headBytes  = 8 << 10
 	textBuffer = 64 << 10
 	enough     = 1000
@@ -42,7 +43,7 @@ const (
 var errNotText = errors.New("the data is not text and no workbook; open it in the program that it comes from, " +
 	"and save the table as CSV or .xlsx")
 
-// decodeText opens a text. name is that of its encoding, as in web pages, or "" to tell it from the text.
+// decodeText opens a text. name is its encoding as web pages name it, or "" to detect it.
 func decodeText(r io.Reader, name string) (io.Reader, error) {
 	src := bufio.NewReaderSize(r, textBuffer)
 	head, err := src.Peek(headBytes)
@@ -76,8 +77,8 @@ func decodeText(r io.Reader, name string) (io.Reader, error) {
 	return t, nil
 }
 
-// marked tells the encoding of a text that says it by a byte order mark, or by the zeros between the letters of UTF-16.
-// For UTF-8 it returns the length of the mark.
+// marked detects an encoding from a byte order mark, or from the zero bytes between the letters of UTF-16. For UTF-8 it
+// returns the length of the mark.
 func marked(head []byte) (e encoding.Encoding, mark int) {
 	switch {
 	case bytes.HasPrefix(head, []byte("\xef\xbb\xbf")):
@@ -119,7 +120,7 @@ func (t *textReader) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-// more decodes what the source has.
+// more decodes the bytes that the source has available.
 func (t *textReader) more() error {
 	if _, err := t.src.Peek(1); err != nil {
 		return err
@@ -147,23 +148,23 @@ func (t *textReader) more() error {
 			return nil
 		}
 	} else if chunk, _ = t.src.Peek(utf8.UTFMax); firstInvalid(chunk) > 0 {
-		return nil // a character that the last chunk had cut
+		return nil // a character was split between chunks
 	}
 	chunk, _ = t.src.Peek(2)
 	t.buf = appendOdd(t.buf, t.last, chunk)
 	return t.took(chunk[:1])
 }
 
-// took drops what was decoded from the source.
+// took discards the decoded bytes from the source.
 func (t *textReader) took(b []byte) error {
 	t.last = b[len(b)-1]
 	_, err := t.src.Discard(len(b))
 	return err
 }
 
-// decide settles what a text is from a byte on that is not UTF-8, with wide characters of UTF-8 before it; end tells
-// whether the text ends with what is ahead. It stays UTF-8 where most of it is, and where its code page cannot be told,
-// which is the error.
+// decide chooses the encoding after a byte that is not UTF-8. wide counts the multi-byte UTF-8 characters before that
+// byte, and end says whether ahead reaches the end of the text. The text stays UTF-8 if most of it is. It also stays
+// UTF-8, with an error, if the code page cannot be detected.
 func (t *textReader) decide(ahead []byte, wide int, end bool) (stays bool, err error) {
 	strange := 0
 	for b := ahead; len(b) > 0; {
@@ -178,7 +179,7 @@ func (t *textReader) decide(ahead []byte, wide int, end bool) (stays bool, err e
 		}
 		b = b[n:]
 	}
-	if strange == 0 { // a character that the end of the buffer had cut
+	if strange == 0 { // the end of the buffer had split a character
 		return false, nil
 	}
 	if wide < strange {
@@ -188,8 +189,8 @@ func (t *textReader) decide(ahead []byte, wide int, end bool) (stays bool, err e
 	return t.odd, err
 }
 
-// appendOdd appends the first byte of b, which is not UTF-8, as the letter or quote of Windows-1252 that it is where it
-// stands alone, or as it is. before is the byte before it.
+// appendOdd appends the first byte of b, which is not UTF-8. An isolated Windows-1252 letter or quote is converted, and
+// any other byte is kept. before is the previous byte.
 func appendOdd(dst []byte, before byte, b []byte) []byte {
 	c := b[0]
 	alone := before < utf8.RuneSelf && (len(b) < 2 || b[1] < utf8.RuneSelf)
@@ -202,7 +203,7 @@ func appendOdd(dst []byte, before byte, b []byte) []byte {
 	return append(dst, c)
 }
 
-// firstInvalid is the length of the beginning of b that is UTF-8, without a character that b cuts.
+// firstInvalid returns the length of b's valid UTF-8 prefix. An incomplete last character is not part of it.
 func firstInvalid(b []byte) int {
 	if utf8.Valid(b) {
 		return len(b)
@@ -221,7 +222,7 @@ func firstInvalid(b []byte) int {
 	return len(b)
 }
 
-// countWide counts the characters of several bytes in a text of UTF-8.
+// countWide counts the multi-byte characters in UTF-8 text.
 func countWide(b []byte) int {
 	n := 0
 	for _, c := range b {

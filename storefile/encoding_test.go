@@ -12,7 +12,7 @@ import (
 	"golang.org/x/text/encoding/unicode"
 )
 
-// decoded is what textReader makes of in, which must not depend on the size of the reads.
+// decoded returns textReader's output, which must not depend on the size of the reads.
 func decoded(t *testing.T, in string) (string, error) {
 	t.Helper()
 	read := func(r io.Reader) (string, error) {
@@ -71,7 +71,7 @@ func TestEncodingsAreTold(t *testing.T) {
 	}
 }
 
-// What decides is the first byte that is not UTF-8 and what follows it, however late.
+// The first invalid byte and the text after it decide the encoding, however late they come.
 func TestEncodingIsToldLate(t *testing.T) {
 	before := strings.Repeat("1;Kiefer;Bern\n", 100_000)
 	if got, err := decoded(t, before+"2;B\xe4ckerei;Z\xfcrich\n"); err != nil || got != before+"2;Bäckerei;Zürich\n" {

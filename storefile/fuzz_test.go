@@ -10,8 +10,9 @@ import (
 	"testing/iotest"
 )
 
-// holds reads in with a small bound and checks what must always be: it ends, lines never decrease and stay within the
-// file, every Row is valid and normalised, every error is one printable line, and the size of the reads changes nothing.
+// holds reads the input with a small bound and checks the invariants. Reading ends. Line numbers never decrease and
+// stay within the file. Every Row is valid and normalised. Every error is one printable line. The size of the reads
+// changes nothing.
 func holds(t *testing.T, in []byte, o Options) {
 	o.MaxRowBytes = 256
 	open := func(in io.Reader) (outcome, *Reader, error) {

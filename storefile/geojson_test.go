@@ -106,7 +106,8 @@ func TestGeoJSONProperties(t *testing.T) {
 	}{
 		{
 			name: "OpenStreetMap",
-			properties: `"@id":"node/123","name":"A","brand":"B","addr:street":"Main St","addr:housenumber":"5","addr:city":"C","addr:postcode":123,"addr:country":"DE",
+			properties: `"@id":"node/123","name":"A","brand":"B","addr:street":"Main St","addr:housenumber":"5",` +
+				`"addr:city":"C","addr:postcode":123,"addr:country":"DE",
 				"opening_hours":"Mo-Fr 08:00-18:00","contact:phone":"1","ref":"77","amenity":"cafe"`,
 			want: shortline.Store{ID: "node-123", Name: "A", Brand: "B", Phone: "1", Hours: "Mo-Fr 08:00-18:00",
 				Address: &shortline.Address{Street: "5 Main St", City: "C", Postcode: "123", Country: "DE"}},

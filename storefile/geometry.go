@@ -9,7 +9,7 @@ import (
 	"github.com/shortline/shortline"
 )
 
-// geometry is one of GeoJSON, or of ArcGIS.
+// geometry is a GeoJSON or ArcGIS geometry.
 type geometry struct {
 	Type        string          `json:"type"`
 	Coordinates json.RawMessage `json:"coordinates"`
@@ -37,7 +37,7 @@ func (v *values) locate(g *geometry) {
 	v.setPoint(p)
 }
 
-// setPoint notes a place in a projection as a fault.
+// setPoint sets the place. Projected coordinates are recorded as a fault.
 func (v *values) setPoint(p position) {
 	v.point = &point{lat: p[1], lng: p[0]}
 	if faults := checkPlace(*v.point); faults != nil {
@@ -46,14 +46,15 @@ func (v *values) setPoint(p position) {
 	}
 }
 
-// badGeometry notes a fault of the geometry; the point is then some valid one, so that no fault of lat or lng follows.
+// badGeometry records a fault of the geometry. It sets an arbitrary valid point, to avoid further faults for lat and
+// lng.
 func (v *values) badGeometry(detail string) {
 	v.faults = append(v.faults, shortline.FieldError{Field: "geometry", Detail: detail})
 	v.point = &point{}
 }
 
-// point returns the place of a store that is drawn as g: a point within an outline, the middle of a line. detail says why
-// there is none.
+// point returns the place of a store that is drawn as g: a point within an outline, or the middle of a line. On
+// failure, detail gives the reason.
 func (g *geometry) point() (p position, detail string) {
 	switch {
 	case g.Type == "" && g.X != nil && g.Y != nil:
@@ -106,7 +107,7 @@ func (g *geometry) point() (p position, detail string) {
 	return longest(lines)
 }
 
-// decodePoint reads [longitude, latitude] and more. It also takes numbers that were written as texts.
+// decodePoint reads [longitude, latitude, …]. It also accepts numbers written as strings.
 func decodePoint(raw json.RawMessage) (p position, detail string) {
 	text, isArray := strings.CutPrefix(string(raw), "[")
 	for i := range p {
@@ -159,7 +160,7 @@ func longest(lines [][]position) (position, string) {
 	return rounded(best), ""
 }
 
-// rounded leaves a calculated place its centimetres.
+// rounded rounds a calculated place to about a centimetre.
 func rounded(p position) position {
 	return position{math.Round(p[0]*1e7) / 1e7, math.Round(p[1]*1e7) / 1e7}
 }

@@ -13,16 +13,15 @@ import (
 	"github.com/shortline/shortline"
 )
 
-// Ids of a chain may have any characters; those of Shortline are 1 to 64 of A-Z, a-z, 0-9, '-', '_' and '.'. An id that
-// is allowed stays as it is. Any other is changed by this rule, which always gives the same for the same text, whatever
-// else is in the file:
+// A chain's ids may have any characters. Shortline's ids have 1 to 64 of A-Z, a-z, 0-9, '-', '_' and '.'. A valid id is
+// kept. Any other id is converted by these rules, which depend only on the id and not on the rest of the file:
 //
-//   - "node/123" of OpenStreetMap becomes node-123, and a hash in base64 loses the "=" at its end;
-//   - else accents are dropped, each run of other characters becomes a '-', the rest is cut to 48 characters, and a
-//     checksum of the id as it came follows: "Store 12" is Store-12-97v9qj, and "Store/12" is another store. The
-//     checksum has 6 characters, or 12 where letters were lost.
+//   - OpenStreetMap's "node/123" becomes node-123, and a base64 hash loses its trailing "=".
+//   - Otherwise accents are dropped, each run of other characters becomes a '-', and the result is cut to 48
+//     characters. A checksum of the original id follows, so "Store 12" is Store-12-97v9qj and "Store/12" is another
+//     store. The checksum has 6 characters, or 12 if letters were lost.
 //
-// Where a file has no ids, they are made in the same way of the texts of other fields, with a checksum of 12.
+// If a file has no ids, they are made in the same way from other fields, with a checksum of 12 characters.
 
 const (
 	shortSum    = 6
@@ -37,12 +36,12 @@ var (
 	shortened = regexp.MustCompile(`^[0-9]([.,][0-9]+)?[Ee]\+[0-9]+$`)
 )
 
-// unseen are characters that come with copied text and cannot be seen.
+// unseen are invisible characters that come with copied text.
 const unseen = "\ufeff\u200b\u2060\u00ad"
 
-// storeID writes an id in the characters that one may have. detail says why that cannot be.
+// storeID converts an id to the allowed characters. On failure, detail gives the reason.
 func storeID(s string) (id, detail string) {
-	s = strings.TrimSpace(strings.TrimPrefix(strings.Trim(s, unseen), "'")) // '00123 is how people keep the zeros
+	s = strings.TrimSpace(strings.TrimPrefix(strings.Trim(s, unseen), "'")) // people write '00123 to keep the zeros
 	if _, err := shortline.ParseStoreID(s); err == nil || s == "" {
 		return s, ""
 	}
@@ -62,7 +61,7 @@ func storeID(s string) (id, detail string) {
 	return withSum(readable, s, shortSum), ""
 }
 
-// madeID makes an id of the texts of some fields.
+// madeID makes an id from the texts of some fields.
 func madeID(texts []string) string {
 	if !slices.ContainsFunc(texts, func(t string) bool { return t != "" }) {
 		return ""
@@ -86,7 +85,7 @@ func withSum(readable, original string, length int) string {
 	return readable + "-" + string(sum)
 }
 
-// readableID is what people can read of an id; lost tells that letters were dropped or cut.
+// readableID returns the readable part of an id. lost reports that letters were dropped or cut.
 func readableID(s string) (out string, lost bool) {
 	var b strings.Builder
 	gap := false

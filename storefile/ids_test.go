@@ -29,7 +29,7 @@ func TestStoreID(t *testing.T) {
 	}
 }
 
-// The rule is part of the contract: another outcome would import every such store a second time.
+// The rule is part of the contract. If it changed, every such store would be imported a second time.
 func TestStoreIDsStayTheSame(t *testing.T) {
 	for in, want := range map[string]string{"Store 12": "Store-12-zaeefj", "US/BOS/1": "US-BOS-1-v17426",
 		"Filiale Zürich": "Filiale-Zurich-ymfxga65ftdv"} {

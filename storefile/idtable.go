@@ -2,20 +2,20 @@ package storefile
 
 import "math/bits"
 
-// idTable knows the line where each id came first. It keeps a hash of 56 bits in place of the id: among a million ids,
-// two are taken for one in one file of a hundred thousand.
+// idTable records the line where each id first appeared. It stores a 56-bit hash instead of the id. Of files with a
+// million ids, about one in a hundred thousand has a collision.
 type idTable struct {
-	shards [256]idShard // by the first bits, so that growing needs little room beside
+	shards [256]idShard // by the first bits, so that growing needs little extra memory
 }
 
 type idShard struct {
-	high []uint32 // of the hash; both parts are 0 where it is free
+	high []uint32 // of the hash; both parts are 0 in a free slot
 	low  []uint16
 	line []uint32
 	used int
 }
 
-// add returns the line where id came first, or 0 if that is now.
+// add returns the line where id first appeared, or 0 if it is new.
 func (t *idTable) add(id string, line int) (first int) {
 	h := hashID(id)
 	s, key := &t.shards[h>>56], max(1, h<<8>>16)
@@ -37,7 +37,7 @@ func (s *idShard) set(i int, key uint64, line uint32) {
 	s.high[i], s.low[i], s.line[i] = uint32(key>>16), uint16(key), line
 }
 
-// find is the place of a key, or the free one where it belongs.
+// find returns the slot of a key, or the free slot where it belongs.
 func (s *idShard) find(key uint64) int {
 	at, _ := bits.Mul64(key<<16, uint64(len(s.line)))
 	i := int(at)

@@ -5,7 +5,7 @@ import (
 	"encoding/json"
 )
 
-// mended reads raw, and where that is no JSON once more as mendJSON makes it.
+// mended reads raw. If raw is not valid JSON, it retries with the output of mendJSON.
 func mended(raw []byte, read func([]byte) (Row, error)) (Row, error) {
 	row, err := read(raw)
 	if err == nil || json.Valid(raw) {
@@ -18,8 +18,8 @@ func mended(raw []byte, read func([]byte) (Row, error)) (Row, error) {
 	return read(better)
 }
 
-// mendJSON takes out what some programs write that JSON does not have: NaN and Infinity become null, and a comma before a
-// closing bracket goes.
+// mendJSON repairs the invalid JSON that some programs write. NaN and Infinity become null, and trailing commas are
+// removed.
 func mendJSON(raw []byte) []byte {
 	out := make([]byte, 0, len(raw))
 	inString := false
@@ -49,7 +49,7 @@ func mendJSON(raw []byte) []byte {
 	return out
 }
 
-// noNumber is the length of the word that b begins with in place of a number, 0 for none.
+// noNumber returns the length of a word such as NaN at the start of b, or 0.
 func noNumber(b []byte) int {
 	for _, word := range []string{"NaN", "Infinity", "-Infinity"} {
 		if bytes.HasPrefix(b, []byte(word)) {

@@ -11,21 +11,21 @@ import (
 	"github.com/shortline/shortline"
 )
 
-// jsonObjects makes stores of objects, be they Features of GeoJSON, elements of Overpass or what the API of a shop has.
+// jsonObjects turns objects into stores: GeoJSON Features, Overpass elements, or objects from a shop's API.
 type jsonObjects struct {
 	col *columns
 	geo bool // only Features are stores
-	// placeless finds the place of a Feature without a geometry among its properties.
+	// placeless finds the place in a Feature's properties if it has no geometry.
 	placeless *columns
 
 	memo memo
 	week weekNamed
 
-	begun  bool // there was a store
-	houses bool // the numbers taken for ids are those of houses
+	begun  bool // a store has been read
+	houses bool // the numbers that look like ids are house numbers
 }
 
-// row makes a store of an object. name is that of the member that the object is, "" in an array.
+// row turns an object into a store. name is the object's key in its parent, or "" in an array.
 func (o *jsonObjects) row(line int, name string, raw []byte) (Row, error) {
 	var f struct {
 		Type       string                     `json:"type"`
@@ -82,7 +82,7 @@ func (o *jsonObjects) placeProperties(p *properties, members map[string]json.Raw
 	return found
 }
 
-// plain reads an object of any other form; shape is its geometry, if that is one of GeoJSON.
+// plain reads an object of any other form. shape is its GeoJSON geometry, if it has one.
 func (o *jsonObjects) plain(line int, name string, raw []byte, shape *geometry) (Row, error) {
 	p := o.properties()
 	var members map[string]json.RawMessage
@@ -91,7 +91,7 @@ func (o *jsonObjects) plain(line int, name string, raw []byte, shape *geometry) 
 	}
 	p.read(nil, members)
 	if _, ok := members["@type"]; ok && shape == nil && p.placeless() {
-		return Row{}, errNoStore // but the web site of the chain, or what else schema.org describes
+		return Row{}, errNoStore // another schema.org object, such as the chain's web site
 	}
 	if p.v.text[fieldID] == "" && !p.col.named[fieldID] && strings.ContainsAny(name, "0123456789") {
 		p.v.text[fieldID] = name // {"101":{…}}
@@ -109,7 +109,7 @@ func (o *jsonObjects) properties() properties {
 	return properties{col: o.col, of: o, v: values{memo: &o.memo}}
 }
 
-// placeless tells whether nothing was found that says where the object is.
+// placeless reports whether the object has neither coordinates nor an address.
 func (p *properties) placeless() bool {
 	for _, f := range []field{fieldLat, fieldLng, fieldPlace, fieldStreet, fieldCity, fieldPostcode} {
 		if p.v.text[f] != "" {
@@ -119,7 +119,7 @@ func (p *properties) placeless() bool {
 	return true
 }
 
-// row makes a store of what was found. The first store decides whether the file has ids.
+// row makes a store from the fields that were found. The first store decides whether the file has ids.
 func (p *properties) row(line int) (Row, error) {
 	v, o := &p.v, p.of
 	if v.text[fieldHours] == "" && !p.col.leftOut[fieldHours] {
@@ -143,7 +143,7 @@ func (p *properties) row(line int) (Row, error) {
 	return v.row(line)
 }
 
-// madeFrom are the fields of which ids are made.
+// madeFrom returns the fields from which ids are made.
 func madeFrom(street, city bool) []field {
 	switch {
 	case street && city:
@@ -161,11 +161,11 @@ type properties struct {
 	v      values
 	name   [numFields]string // of the property that gave the value, "" for none yet
 	rank   [numFields]int
-	others []named // properties of no field
+	others []named // properties that supply no field
 
-	shape     *geometry // of GeoJSON, in one of the objects
+	shape     *geometry // a GeoJSON geometry found in one of the objects
 	placed    bool      // both coordinates were found in one object
-	placeRank int       // of the worse one
+	placeRank int       // the worse rank of the two
 }
 
 // named is a value with its name.
@@ -174,7 +174,7 @@ type named struct {
 	raw  json.RawMessage
 }
 
-// weekNamed finds the hours of each day in properties that are called after the days.
+// weekNamed finds the hours of each day in properties that are named after the days.
 type weekNamed struct {
 	names []string // of the last object
 	days  []dayColumn
@@ -200,11 +200,10 @@ func (w *weekNamed) texts(of []named, col *columns) (week [7]string) {
 	})
 }
 
-// maxPropertyDepth is how far inside an object its properties are looked for.
+// maxPropertyDepth is how deep an object is searched for properties.
 const maxPropertyDepth = 4
 
-// read takes in the members of an object that stands in the objects of path. They are taken in order of name, so that the
-// outcome is always the same.
+// read reads the members of the object at path. It sorts them by name, so that the result is deterministic.
 func (p *properties) read(path []string, members map[string]json.RawMessage) {
 	var at pair
 	for _, key := range slices.Sorted(maps.Keys(members)) {
@@ -215,7 +214,7 @@ func (p *properties) read(path []string, members map[string]json.RawMessage) {
 			var inner map[string]json.RawMessage
 			if len(path) < maxPropertyDepth && json.Unmarshal(raw, &inner) == nil {
 				if inner["coordinates"] != nil && inner["type"] != nil && p.shape == nil {
-					_ = json.Unmarshal(raw, &p.shape) // what is none has no point
+					_ = json.Unmarshal(raw, &p.shape) // an invalid geometry has no point
 				}
 				p.read(append(path[:len(path):len(path)], key), inner)
 			}
@@ -236,7 +235,7 @@ func (p *properties) read(path []string, members map[string]json.RawMessage) {
 	p.offerPair(&at)
 }
 
-// offerPair takes both coordinates, or what there is while nothing better was found.
+// offerPair offers the coordinates of one object. An incomplete pair counts only until a complete one is found.
 func (p *properties) offerPair(at *pair) {
 	rank := max(at.use[0].rank, at.use[1].rank)
 	switch {
@@ -257,7 +256,7 @@ func (p *properties) offerPair(at *pair) {
 	}
 }
 
-// pair are the coordinates of one object: those of two objects must not be mixed.
+// pair holds the coordinates of one object. Coordinates of different objects must not be mixed.
 type pair struct {
 	use   [2]use
 	value [2]named
@@ -279,7 +278,7 @@ func (a *pair) whole() bool {
 	return true
 }
 
-// offer takes a value for a field if it has none from a better name.
+// offer sets a field, unless a property with a better name has set it.
 func (p *properties) offer(u use, value named) {
 	f := u.field
 	if p.name[f] != "" && u.rank >= p.rank[f] {
@@ -293,7 +292,7 @@ func (p *properties) offer(u use, value named) {
 	}
 }
 
-// set takes the value for the field, unless there is none in it.
+// set sets the field, unless raw holds no value.
 func (p *properties) set(f field, raw json.RawMessage) bool {
 	p.unfault(f)
 	text, ok := scalar(raw)
@@ -303,14 +302,14 @@ func (p *properties) set(f field, raw json.RawMessage) bool {
 		case fieldTags:
 			p.v.text[f], p.v.tags = "", scalars(list)
 			return true
-		case fieldStreet: // its lines
+		case fieldStreet: // may be a list of lines
 			text, ok = strings.Join(scalars(list), ", "), true
 		case fieldPhone:
 			text, ok = strings.Join(scalars(list[:min(len(list), 1)]), ""), true
 		}
 	}
 	if !ok && (f == fieldHours || f == fieldSpecialHours) && raw[0] != 'n' {
-		text, ok = string(raw), true // schema.org and others write them as values
+		text, ok = string(raw), true // schema.org and others write hours as structured values
 	}
 	if !ok && !bytes.Equal(raw, []byte("null")) {
 		p.v.fault(f, "must be a text or a number")
@@ -323,7 +322,7 @@ func (p *properties) set(f field, raw json.RawMessage) bool {
 	return text != ""
 }
 
-// scalars are the texts and numbers in a list.
+// scalars returns the strings and numbers in a list.
 func scalars(list []json.RawMessage) []string {
 	var out []string
 	for _, e := range list {
@@ -334,7 +333,7 @@ func scalars(list []json.RawMessage) []string {
 	return out
 }
 
-// unfault forgets what was wrong with a value that a better one replaces.
+// unfault drops the faults of a value that a better one replaces.
 func (p *properties) unfault(f field) {
 	if p.v.faulty(f) {
 		p.v.faults = slices.DeleteFunc(p.v.faults, func(e shortline.FieldError) bool {
@@ -343,7 +342,7 @@ func (p *properties) unfault(f field) {
 	}
 }
 
-// scalar is a JSON string, number or truth value as text.
+// scalar returns a JSON string, number or boolean as text.
 func scalar(raw json.RawMessage) (string, bool) {
 	if len(raw) == 0 {
 		return "", false
@@ -362,18 +361,17 @@ func scalar(raw json.RawMessage) (string, bool) {
 	return strings.TrimSpace(string(raw)), true
 }
 
-// transparent are objects that say nothing but where their members belong, folded: {"geo":{"latitude":…}}.
+// transparent are the folded names of objects that only group their members: {"geo":{"latitude":…}}.
 var transparent = []string{
-	"properties", "attributes", "fields", "data", "node", "entity", "profile", "source", // around everything
+	"properties", "attributes", "fields", "data", "node", "entity", "profile", "source", // wrappers of a whole store
 	"store", "shop", "branch", "place", "poi", "storeinfo", "locationdata",
 	"address", "addr", "postaladdress", "location",
 	"geo", "geometry", "coordinates", "coordinate", "position", "point", "latlng", "gps", "center", "centre",
-	"geocodes", "main",
-	"displaycoordinate", "yextdisplaycoordinate", "geocodedcoordinate",
+	"geocodes", "main", "displaycoordinate", "yextdisplaycoordinate", "geocodedcoordinate",
 }
 
-// within tells which fields the member key may be read for that stands in the objects of path. The more of the path has to
-// be left out, the less it counts. Members without a field are noted, but for objects.
+// within returns the fields that the member key at path can supply. The more of the path must be dropped to find a
+// match, the worse its rank. A member without a field is recorded as ignored, unless it is an object.
 func (c *columns) within(path []string, key string, isObject bool) []use {
 	name := joinPath(path, key)
 	known := name
@@ -409,7 +407,7 @@ func joinPath(path []string, key string) string {
 	return strings.Join(path, ".") + "." + key
 }
 
-// fainter gives uses a lower rank.
+// fainter returns the uses with a worse rank.
 func fainter(uses []use, by int) []use {
 	uses = slices.Clone(uses)
 	for i := range uses {

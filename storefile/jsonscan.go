@@ -11,12 +11,12 @@ import (
 type capture struct {
 	buf  []byte
 	max  int
-	over bool // there were more
+	over bool // there were more than max bytes
 }
 
 func (c *capture) reset() { c.buf, c.over = c.buf[:0], false }
 
-// add is fine on a nil capture, which keeps nothing.
+// add does nothing on a nil capture.
 func (c *capture) add(b byte) {
 	switch {
 	case c == nil:
@@ -27,14 +27,14 @@ func (c *capture) add(b byte) {
 	}
 }
 
-// jsonScanner follows the structure of JSON in a stream and counts lines. It sees where values begin and end, not whether
-// they are right within: brackets of both kinds count alike.
+// jsonScanner follows the structure of a JSON stream and counts lines. It finds where values begin and end, but does
+// not validate them. It treats both kinds of brackets alike.
 type jsonScanner struct {
 	r    *bufio.Reader
 	line int
 }
 
-// peek skips blanks and returns the byte after them without taking it.
+// peek skips white space and returns the next byte without consuming it.
 func (s *jsonScanner) peek() (byte, error) {
 	for skipped := 0; ; skipped++ {
 		c, err := s.r.ReadByte()
@@ -54,7 +54,7 @@ func (s *jsonScanner) peek() (byte, error) {
 	}
 }
 
-// take takes one byte.
+// take consumes one byte.
 func (s *jsonScanner) take(into *capture) error {
 	c, err := s.r.ReadByte()
 	if err != nil {
@@ -67,7 +67,7 @@ func (s *jsonScanner) take(into *capture) error {
 	return nil
 }
 
-// expect takes the byte want after any blanks.
+// expect skips white space and consumes the byte want.
 func (s *jsonScanner) expect(want byte, into *capture) error {
 	c, err := s.peek()
 	if err != nil {
@@ -79,7 +79,7 @@ func (s *jsonScanner) expect(want byte, into *capture) error {
 	return s.take(into)
 }
 
-// value takes one whole value, which must start at the next byte, and gives its bytes to both captures.
+// value consumes one whole value, which must start at the next byte. It copies the bytes to both captures.
 func (s *jsonScanner) value(a, b *capture) error {
 	depth, inString, escaped, literal := 0, false, false, false
 	for n := 0; ; n++ {
@@ -136,7 +136,7 @@ func (s *jsonScanner) value(a, b *capture) error {
 	}
 }
 
-// wrap adds the line to what ended the file.
+// wrap adds the line number to the error that ended the file.
 func (s *jsonScanner) wrap(err error) error {
 	if errors.Is(err, io.EOF) {
 		err = io.ErrUnexpectedEOF

@@ -11,39 +11,43 @@ import (
 	"unicode/utf8"
 )
 
-// jsonSource finds the stores in the structure of a JSON text and decodes one at a time. The structure is followed byte by
-// byte because encoding/json's Decoder takes every string and value into memory whole, and cannot go on after a bad one.
+// jsonSource finds the stores in a JSON text and decodes one at a time. It scans the structure byte by byte, because
+// encoding/json's Decoder buffers every string and value whole and cannot continue after a bad one.
 //
-// The stores are the elements of the array at the top, or of the arrays further inside that begin with an object with a
-// place; the objects of a member such as {"101":{…},"102":{…}}; or the objects at the top, one after the other.
+// The stores can be:
+//
+//   - the elements of the top-level array;
+//   - the elements of nested arrays that begin with an object with a place;
+//   - the objects in a member such as {"101":{…},"102":{…}};
+//   - a sequence of top-level objects.
 type jsonSource struct {
 	scan    jsonScanner
 	objects jsonObjects
 	keepRaw bool
 	script  bool // the text is JavaScript around a value
 
-	open   []jsonLevel // the arrays and objects around what comes next
+	open   []jsonLevel // the arrays and objects around the next value
 	value  capture     // a store
-	found  bool        // there was a store, or a list for them
+	found  bool        // a store or a list for stores was seen
 	arrays bool        // there are arrays in arrays
-	single bool        // the objects at the top are stores
-	any    bool        // there was a value at all
-	names  []string    // of the first members at the top, for a message
+	single bool        // the top-level objects are stores
+	any    bool        // at least one value was seen
+	names  []string    // of the first top-level members, for an error message
 }
 
-// errNoStore says that an object is none, and that nothing is wrong with that.
+// errNoStore means that an object is not a store and can be skipped without a fault.
 var errNoStore = errors.New("no store")
 
 // jsonLevel is an array or object that has been opened.
 type jsonLevel struct {
 	object bool
-	more   bool // an element or member came before, so that a comma must follow
-	stores bool // the objects in it are stores, and not around some
-	lists  bool // it has arrays of stores, so that an object in it is none
+	more   bool // an element or member came before, so a comma must follow
+	stores bool // its objects are stores, not containers of stores
+	lists  bool // it has arrays of stores, so its own objects are not stores
 }
 
 func newJSON(r *bufio.Reader, o Options, col *columns, script bool) *jsonSource {
-	// The names are good, for there is a col.
+	// This cannot fail, because col was built from the same names.
 	placeless, _ := newColumns(Options{Columns: o.Columns})
 	return &jsonSource{
 		scan:    jsonScanner{r: r, line: 1},
@@ -82,7 +86,8 @@ func (s *jsonSource) next() (Row, error) {
 	}
 }
 
-// arrive goes to the beginning of the next value and returns its name, "" in an array. It closes what ends before.
+// arrive moves to the start of the next value and returns its name, or "" in an array. It closes the levels that end on
+// the way.
 func (s *jsonSource) arrive() (name string, err error) {
 	for {
 		c, err := s.scan.peek()
@@ -111,7 +116,7 @@ func (s *jsonSource) arrive() (name string, err error) {
 			if err := s.scan.expect(',', nil); err != nil {
 				return "", err
 			}
-			l.more = false // so that a comma too many before the end does no harm
+			l.more = false // allows a trailing comma
 			continue
 		}
 		l.more = true
@@ -143,8 +148,8 @@ func (s *jsonSource) member() (string, error) {
 	return text, s.scan.expect(':', nil)
 }
 
-// enter looks at the value that comes. It opens what may have stores inside, skips what has none, and tells whether the
-// value is a store itself.
+// enter examines the next value and reports whether it is a store. It opens a value that may contain stores, and skips
+// one that has none.
 func (s *jsonSource) enter(name string) (isStore bool, err error) {
 	var l jsonLevel // around the value
 	if len(s.open) > 0 {
@@ -158,7 +163,7 @@ func (s *jsonSource) enter(name string) (isStore bool, err error) {
 		return false, err
 	}
 	if len(s.open) == 0 && s.single && head[0] == '{' {
-		return true, nil // one after the other, perhaps over hours
+		return true, nil // a stream of stores, perhaps over hours
 	}
 	next := jsonLevel{object: head[0] == '{'}
 	switch head[0] {
@@ -193,10 +198,11 @@ func (s *jsonSource) enter(name string) (isStore bool, err error) {
 	return false, s.scan.take(nil)
 }
 
-// look looks at the object that begins skip bytes ahead, and no further than it has to, for what follows may come late.
+// look examines the object that begins skip bytes ahead. It reads no more than it needs, because further input may
+// arrive late.
 func (s *jsonSource) look(skip int) shape {
 	for n := headBytes; ; n = windowBytes {
-		head, _ := s.scan.r.Peek(n) // an error comes again where it counts
+		head, _ := s.scan.r.Peek(n) // a later read returns the error again
 		if len(head) < skip {
 			return shape{}
 		}
@@ -207,13 +213,13 @@ func (s *jsonSource) look(skip int) shape {
 	}
 }
 
-// list tells what the array of that name is that comes: one of stores, or one of objects that have stores inside. ok is
-// false for all others.
+// list classifies the next array, which has the given name. It holds either stores, or objects that contain stores. ok
+// is false for any other array.
 func (s *jsonSource) list(name string) (stores, ok bool) {
 	usual := name == "features" || len(s.open) == 0 || slices.Contains(listNames, fold(name))
 	all, _ := s.scan.r.Peek(headBytes)
 	head := bytes.TrimLeft(all[1:], blanks)
-	if name == "geometries" { // places without anything about them
+	if name == "geometries" { // places without properties
 		return false, false
 	}
 	if len(head) > 0 && head[0] == '[' && name != "features" {
@@ -221,7 +227,7 @@ func (s *jsonSource) list(name string) (stores, ok bool) {
 		return false, false
 	}
 	if len(s.open) == 0 && len(head) > 0 && bytes.IndexByte([]byte(`"0123456789-tf`), head[0]) >= 0 {
-		return false, false // a list of texts or numbers
+		return false, false // a list of strings or numbers
 	}
 	if len(head) == 0 || head[0] != '{' {
 		empty := len(head) > 0 && head[0] == ']'
@@ -235,11 +241,10 @@ func (s *jsonSource) list(name string) (stores, ok bool) {
 	return true, seen.feature || seen.place || usual && seen.named || name == "features" || len(s.open) == 0
 }
 
-// finish is the end of the text, or why it had no stores.
+// finish returns io.EOF, or an error that explains why the text had no stores.
 func (s *jsonSource) finish() error {
-	const records = "write each store as an object with names, as in {\"id\":…,\"name\":…} (in pandas: " +
-		"orient=\"records\"), " +
-		"or save the table as CSV"
+	const records = "write each store as an object with names, as in {\"id\":…,\"name\":…} " +
+		"(in pandas: orient=\"records\"), or save the table as CSV"
 	switch {
 	case !s.any:
 		return errors.New("the file is empty")
@@ -271,7 +276,7 @@ func (s *jsonSource) row(line int, name string) (row Row, err error) {
 	return withRaw(row, err, raw, s.keepRaw)
 }
 
-// withRaw adds the row as it came to what was made of it.
+// withRaw attaches the original row to the Row or the error.
 func withRaw(row Row, err error, raw []byte, keep bool) (Row, error) {
 	var bad *RowError
 	if errors.As(err, &bad) {

@@ -66,21 +66,31 @@ func TestJSONOfOtherPrograms(t *testing.T) {
 		want     shortline.Store
 	}{
 		{"Yext",
-			`{"meta":{"uuid":"x"},"response":{"entities":[{"meta":{"id":"PB-1","entityType":"location"},"id":"PB-1","name":"Pine Bakery","mainPhone":"+16175550141",
-			"address":{"line1":"18 Juniper Street","city":"Boston","region":"MA","postalCode":"02116","countryCode":"US"},
+			`{"meta":{"uuid":"x"},"response":{"entities":[{"meta":{"id":"PB-1","entityType":"location"},` +
+				`"id":"PB-1","name":"Pine Bakery","mainPhone":"+16175550141",
+			"address":{"line1":"18 Juniper Street","city":"Boston","region":"MA","postalCode":"02116",` +
+				`"countryCode":"US"},
 			"cityCoordinate":{"latitude":9,"longitude":9},"yextDisplayCoordinate":{"latitude":42.35,"longitude":-71.08},
-			"hours":{"monday":{"openIntervals":[{"start":"07:00","end":"18:00"}]},"tuesday":{"openIntervals":[{"start":"07:00","end":"18:00"}]},
-			"wednesday":{"openIntervals":[{"start":"07:00","end":"18:00"}]},"thursday":{"openIntervals":[{"start":"07:00","end":"18:00"}]},"friday":{"openIntervals":[{"start":"07:00","end":"18:00"}]}}}]}}`,
+			"hours":{"monday":{"openIntervals":[{"start":"07:00","end":"18:00"}]},` +
+				`"tuesday":{"openIntervals":[{"start":"07:00","end":"18:00"}]},
+			"wednesday":{"openIntervals":[{"start":"07:00","end":"18:00"}]},` +
+				`"thursday":{"openIntervals":[{"start":"07:00","end":"18:00"}]},` +
+				`"friday":{"openIntervals":[{"start":"07:00","end":"18:00"}]}}}]}}`,
 			shortline.Store{ID: "PB-1", Name: "Pine Bakery", Phone: "+16175550141", Address: address, Hours: week}},
 		{"schema.org",
-			`[{"@context":"https://schema.org","@type":"Bakery","branchCode":"PB-1","name":"Pine Bakery","telephone":"+16175550141",
+			`[{"@context":"https://schema.org","@type":"Bakery","branchCode":"PB-1","name":"Pine Bakery",` +
+				`"telephone":"+16175550141",
 			"geo":{"@type":"GeoCoordinates","latitude":"42.35","longitude":"-71.08"},
-			"address":{"@type":"PostalAddress","streetAddress":"18 Juniper Street","addressLocality":"Boston","addressRegion":"MA","postalCode":"02116","addressCountry":{"@type":"Country","name":"US"}},
-			"openingHoursSpecification":[{"@type":"OpeningHoursSpecification","dayOfWeek":["Monday","Tuesday","Wednesday","Thursday","Friday"],"opens":"07:00","closes":"18:00"}]}]`,
+			"address":{"@type":"PostalAddress","streetAddress":"18 Juniper Street","addressLocality":"Boston",` +
+				`"addressRegion":"MA","postalCode":"02116","addressCountry":{"@type":"Country","name":"US"}},
+			"openingHoursSpecification":[{"@type":"OpeningHoursSpecification","dayOfWeek":["Monday","Tuesday",` +
+				`"Wednesday","Thursday","Friday"],"opens":"07:00","closes":"18:00"}]}]`,
 			shortline.Store{ID: "PB-1", Name: "Pine Bakery", Phone: "+16175550141", Address: address, Hours: week}},
 		{"Google Places",
-			`{"places":[{"id":"ChIJ-1","displayName":{"text":"Pine Bakery","languageCode":"en"},"formattedAddress":"18 Juniper Street, Boston","location":{"latitude":42.35,"longitude":-71.08},
-			"regularOpeningHours":{"openNow":true,"periods":[{"open":{"day":1,"hour":7,"minute":0},"close":{"day":1,"hour":18,"minute":0}}]}}]}`,
+			`{"places":[{"id":"ChIJ-1","displayName":{"text":"Pine Bakery","languageCode":"en"},` +
+				`"formattedAddress":"18 Juniper Street, Boston","location":{"latitude":42.35,"longitude":-71.08},
+			"regularOpeningHours":{"openNow":true,"periods":[{"open":{"day":1,"hour":7,"minute":0},` +
+				`"close":{"day":1,"hour":18,"minute":0}}]}}]}`,
 			shortline.Store{ID: "ChIJ-1", Name: "Pine Bakery",
 				Address: &shortline.Address{Street: "18 Juniper Street, Boston"}, Hours: "Mo 07:00-18:00"}},
 		{"days apart", `{"shops":[{"id":"1","title":"Pine Bakery","lat":"42.35","lng":"-71.08","monday":"7-18 ` +
@@ -106,7 +116,7 @@ func TestJSONOfOtherPrograms(t *testing.T) {
 			s := got.rows[0].Store
 			c.want.Lat, c.want.Lng = 42.35, -71.08
 			if c.want.ID == "" {
-				c.want.ID = s.ID // made
+				c.want.ID = s.ID // the id is generated
 			}
 			if !reflect.DeepEqual(s, c.want) || len(got.rows[0].Notes) > 0 {
 				t.Errorf("got  %+v %+v\nwant %+v %+v\nnotes %+v",
@@ -122,7 +132,8 @@ func TestOverpass(t *testing.T) {
 {"type":"node","id":1,"lat":1,"lon":2,"tags":{"name":"A","ref":"7"}},
 {"type":"way","id":2,"center":{"lat":1,"lon":2},"nodes":[8,9],"tags":{"name":"B"}},
 {"type":"way","id":3,"bounds":{"minlat":0,"minlon":1,"maxlat":2,"maxlon":3},"tags":{"name":"C"}},
-{"type":"way","id":4,"bounds":{"minlat":9,"minlon":9,"maxlat":9,"maxlon":9},"geometry":[{"lat":0,"lon":1},{"lat":0,"lon":3},{"lat":2,"lon":3},{"lat":2,"lon":1},{"lat":0,"lon":1}],"tags":{"name":"D"}},
+{"type":"way","id":4,"bounds":{"minlat":9,"minlon":9,"maxlat":9,"maxlon":9},"geometry":[{"lat":0,"lon":1},` +
+			`{"lat":0,"lon":3},{"lat":2,"lon":3},{"lat":2,"lon":1},{"lat":0,"lon":1}],"tags":{"name":"D"}},
 {"type":"way","id":5,"nodes":[8,9],"tags":{"name":"E"}},
 {"type":"node","id":8,"lat":1,"lon":2}
 ]}`,
@@ -167,7 +178,7 @@ func TestJSONInOddClothes(t *testing.T) {
 	}
 }
 
-// Rows that were rejected and mended can be read from the file of rejected ones, whatever they came from.
+// Corrected rows can be read from the file of rejected rows, whatever their original format.
 func TestRejectedObjectsComeBack(t *testing.T) {
 	for name, in := range map[string]string{
 		"JSON": `[{"code":"a","name":"","geo":{"lat":1,"lng":2}}]`,

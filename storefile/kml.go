@@ -27,12 +27,12 @@ type xmlSource struct {
 	linked bool // there was a link to another KML
 }
 
-// maxOutlineBytes bounds the coordinates of one line or outline; what comes after is left out.
+// maxOutlineBytes bounds the coordinates of one line or outline. The rest is ignored.
 const maxOutlineBytes = 1 << 20
 
 var prolog = regexp.MustCompile(`^\s*<\?xml[^>]*encoding\s*=\s*["']([A-Za-z0-9_.:-]+)["']`)
 
-// declaredEncoding is the encoding that an XML text says it has, "" for UTF-8 and for other texts.
+// declaredEncoding returns the encoding that an XML text declares. It returns "" for UTF-8 and for other texts.
 func declaredEncoding(head []byte) string {
 	m := prolog.FindSubmatch(head)
 	if m == nil || bytes.HasPrefix(bytes.ToLower(m[1]), []byte("utf")) {
@@ -47,12 +47,12 @@ func declaredEncoding(head []byte) string {
 var htmlPage = regexp.MustCompile(
 	`(?i)^\s*(<!--.*?-->\s*)*<(!doctype html|html|head|body|title|meta|table|div|p|script)\b`)
 
-// newXML reads up to the root element, which tells what the file is.
+// newXML reads up to the root element, which identifies the format.
 func newXML(r io.Reader, head []byte, o Options, col *columns) (*xmlSource, error) {
 	if htmlPage.Match(head) {
-		return nil,
-			errors.New("the data is a web page, not the list itself: a sign-in, an error, or an old export under the " +
-				"name of a workbook; download the file again, or open it in a spreadsheet and save it as .xlsx")
+		return nil, errors.New("the data is a web page, not the list itself: a sign-in, an error, " +
+			"or an old export under the name of a workbook; " +
+			"download the file again, or open it in a spreadsheet and save it as .xlsx")
 	}
 	s := &xmlSource{xml: newXMLTokens(r), objects: jsonObjects{col: col}, max: o.MaxRowBytes, keepRaw: o.KeepRaw}
 	for {
@@ -101,10 +101,8 @@ func (s *xmlSource) next() (Row, error) {
 				continue
 			}
 			if s.linked && !s.found {
-				return Row{},
-					errors.New(
-						"the KML only links to a map on the web; export it again, and in Google My Maps without " +
-							"\"Keep data up to date with network link\"")
+				return Row{}, errors.New("the KML only links to a map on the web; export it again, " +
+					"and in Google My Maps without \"Keep data up to date with network link\"")
 			}
 			return Row{}, io.EOF
 		case xml.StartElement:
@@ -141,10 +139,10 @@ func (s *xmlSource) row(line int, m *placemark) (Row, error) {
 	return p.row(line)
 }
 
-// placemark is what stands in a Placemark or a wpt.
+// placemark is the content of a Placemark or wpt element.
 type placemark struct {
 	members map[string]json.RawMessage // its texts by name
-	left    int                        // bytes of text that may still come
+	left    int                        // bytes of text still allowed
 
 	points   []position
 	lines    [][]position
@@ -152,12 +150,12 @@ type placemark struct {
 }
 
 var (
-	// around are elements that have the texts of a placemark inside.
+	// around are elements that contain a placemark's texts.
 	around = []string{
 		"ExtendedData", "SchemaData", "MultiGeometry", "outerBoundaryIs", "innerBoundaryIs", "extensions",
 		"WaypointExtension", "Address",
 	}
-	// beside are elements that say nothing about a store, or the same again.
+	// beside are elements that are irrelevant to a store or only repeat its data.
 	beside = []string{
 		"description", "Style", "StyleMap", "LookAt", "Camera", "displayName", "Snippet", "snippet", "link",
 		"time", "ele", "sym",
@@ -218,13 +216,13 @@ func (m *placemark) read(x *xmlTokens) error {
 		depth--
 		m.left -= len(text)
 		if _, before := m.members[kind]; !before && m.left >= 0 {
-			m.members[kind], _ = json.Marshal(text) // of a text
+			m.members[kind], _ = json.Marshal(text) // cannot fail for a string
 		}
 	}
 	return nil
 }
 
-// coordinates takes in a geometry in the form "lng,lat,altitude lng,lat,altitude …".
+// coordinates reads a geometry in the form "lng,lat,altitude lng,lat,altitude …".
 func (m *placemark) coordinates(kind, text string) {
 	var at []position
 	for tuple := range strings.FieldsSeq(text) {
@@ -251,10 +249,10 @@ func (m *placemark) coordinates(kind, text string) {
 	}
 }
 
-// json is the placemark as a JSON object, with lat and lng among its texts.
+// json returns the placemark's texts, lat and lng as a JSON object.
 func (m *placemark) json() []byte {
 	if at, ok := m.place(); ok {
-		m.members["lat"], _ = json.Marshal(at[1]) // of numbers and texts
+		m.members["lat"], _ = json.Marshal(at[1]) // cannot fail for numbers and strings
 		m.members["lng"], _ = json.Marshal(at[0])
 	}
 	raw, _ := json.Marshal(m.members)

@@ -9,7 +9,8 @@ import (
 )
 
 const kmlHead = `<?xml version="1.0" encoding="UTF-8"?>
-<kml xmlns="http://www.opengis.net/kml/2.2"><Document><name>Our stores</name><Style id="s"><IconStyle><color>ff</color></IconStyle></Style>
+<kml xmlns="http://www.opengis.net/kml/2.2"><Document><name>Our stores</name><Style id="s"><IconStyle>` +
+	`<color>ff</color></IconStyle></Style>
 `
 
 func TestKMLRows(t *testing.T) {
@@ -58,9 +59,12 @@ func TestKMLRows(t *testing.T) {
 func TestMyMaps(t *testing.T) {
 	got := read(t,
 		strings.NewReader(kmlHead+
-			`<Placemark><name>Pine Bakery</name><description><![CDATA[Store number: 12<br>Hours: 7-18]]></description><styleUrl>#icon-1</styleUrl>
-<ExtendedData><Data name="Store number"><value>12</value></Data><Data name="Address"><value><![CDATA[18 Juniper Street & Co]]></value></Data><Data name="City"><value>Boston</value></Data>
-<Data name="Opening hours"><value>Mon-Fri 7am-6pm</value></Data><Data name="Latitude"><value>9</value></Data></ExtendedData>
+			`<Placemark><name>Pine Bakery</name>`+
+			`<description><![CDATA[Store number: 12<br>Hours: 7-18]]></description><styleUrl>#icon-1</styleUrl>
+<ExtendedData><Data name="Store number"><value>12</value></Data><Data name="Address">`+
+			`<value><![CDATA[18 Juniper Street & Co]]></value></Data><Data name="City"><value>Boston</value></Data>
+<Data name="Opening hours"><value>Mon-Fri 7am-6pm</value></Data><Data name="Latitude">`+
+			`<value>9</value></Data></ExtendedData>
 <Point><coordinates>-71.08,42.35,0</coordinates></Point></Placemark></Document></kml>`), Options{})
 	want := shortline.Store{ID: "12", Name: "Pine Bakery", Lat: 42.35, Lng: -71.08,
 		Address: &shortline.Address{Street: "18 Juniper Street & Co", City: "Boston"}, Hours: "Mo-Fr 07:00-18:00"}

@@ -7,18 +7,18 @@ import (
 	"io"
 )
 
-// errLongLine says that a line, or the lines looked at together, exceed the bound.
+// errLongLine means that a line, or several lines peeked together, exceed the bound.
 var errLongLine = errors.New("line too long")
 
-// lines looks at a stream line by line without taking more than max bytes into view, and takes lines off its front.
+// lines peeks at a stream line by line, at most max bytes ahead, and consumes lines from its front.
 type lines struct {
 	r    io.Reader
-	buf  []byte // buf[pos:end] is read and not yet taken
+	buf  []byte // buf[pos:end] is read but not yet consumed
 	pos  int
 	end  int
 	max  int
 	line int   // the number of the line that starts at pos
-	err  error // what r ended with
+	err  error // the error that ended r
 }
 
 const readChunk = 64 << 10
@@ -27,9 +27,9 @@ func newLines(r io.Reader, maxBytes int) *lines {
 	return &lines{r: r, max: maxBytes, line: 1}
 }
 
-// peek finds the line that starts off bytes behind the front: its text is view(off, end), and the line after it starts
-// at next. It returns io.EOF where there is no such line, and errLongLine where more than max bytes from the front
-// would be needed to see its end. A last line needs no line feed.
+// peek finds the line that starts off bytes from the front. Its text is view(off, end), and the following line starts
+// at next. peek returns io.EOF if there is no such line, and errLongLine if the line ends more than max bytes from the
+// front. The last line needs no line feed.
 func (l *lines) peek(off int) (end, next int, err error) {
 	seen := off
 	for {
@@ -63,16 +63,16 @@ func (l *lines) peek(off int) (end, next int, err error) {
 	return end, next, nil
 }
 
-// view is the bytes from off to end behind the front; it is valid until the next peek, take or skip.
+// view returns the bytes from off to end, counted from the front. They are valid until the next peek, take or skip.
 func (l *lines) view(off, end int) []byte { return l.buf[l.pos+off : l.pos+end] }
 
-// take removes n bytes, which are whole lines in number, from the front.
+// take consumes n bytes from the front. They must make up the given number of whole lines.
 func (l *lines) take(n, number int) {
 	l.pos += n
 	l.line += number
 }
 
-// skip removes the first line, however long. It gives up where that is longer than maxSkipBytes.
+// skip consumes the first line, even if it exceeds max. It fails if the line is longer than maxSkipBytes.
 func (l *lines) skip() error {
 	for skipped := 0; ; {
 		if i := bytes.IndexByte(l.buf[l.pos:l.end], '\n'); i >= 0 {
@@ -95,7 +95,7 @@ func (l *lines) skip() error {
 	}
 }
 
-// fill reads once, growing the buffer to at most max and a chunk.
+// fill reads once. It grows the buffer to at most max plus one chunk.
 func (l *lines) fill() {
 	if l.pos == l.end {
 		l.pos, l.end = 0, 0

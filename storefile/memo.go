@@ -8,8 +8,8 @@ import (
 	"github.com/shortline/shortline/openinghours"
 )
 
-// memo remembers how hours and time zones were read, for they repeat from row to row. It forgets all when it is full. A
-// nil memo reads everything anew.
+// memo caches parsed hours and time zones, which repeat from row to row. It is emptied when it is full. A nil memo
+// caches nothing.
 type memo struct {
 	hours map[string]reading
 	weeks map[[7]string]reading
@@ -53,7 +53,7 @@ func remembered[K comparable](in *map[K]reading, key K, read func() (string, str
 	return value, detail
 }
 
-// checkedHours makes sure that what was read can be stored.
+// checkedHours checks that parsed hours can be stored.
 func checkedHours(hours string, err error) (string, string) {
 	if err == nil && hours != "" {
 		probe := shortline.Store{ID: "x", Name: "x", Hours: hours}

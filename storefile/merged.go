@@ -9,20 +9,20 @@ import (
 	"strconv"
 )
 
-// mergedCell is a cell that reaches over several rows: people see its value in all of them.
+// mergedCell is a cell that spans several rows. People see its value in all of them.
 type mergedCell struct {
 	column      int // from 0
 	first, last int // rows
 	text        []byte
 }
 
-// maxMerged bounds how many are remembered.
+// maxMerged bounds the number of merged cells that are remembered.
 const maxMerged = 50_000
 
 var mergeTag = regexp.MustCompile(`mergeCell ref="([A-Z]+)([0-9]+):[A-Z]+([0-9]+)"`)
 
-// findMerged finds the merged cells of a sheet, by their first row. They stand behind the rows, so this goes through the
-// whole sheet, but without parsing it.
+// findMerged returns the merged cells of a sheet, ordered by first row. The file lists them after the rows, so
+// findMerged scans the whole sheet, but without parsing it.
 func findMerged(part io.Reader) []mergedCell {
 	tags := bufio.NewScanner(part)
 	tags.Buffer(make([]byte, 4<<10), maxTokenBytes)
@@ -45,7 +45,7 @@ func findMerged(part io.Reader) []mergedCell {
 	return out
 }
 
-// splitAtTags gives what stands before each ">".
+// splitAtTags splits the input at each ">".
 func splitAtTags(data []byte, atEOF bool) (int, []byte, error) {
 	if i := bytes.IndexByte(data, '>'); i >= 0 {
 		return i + 1, data[:i], nil
@@ -53,7 +53,7 @@ func splitAtTags(data []byte, atEOF bool) (int, []byte, error) {
 	return 0, nil, nil
 }
 
-// fillMerged gives the row that was read the values of merged cells that began above it.
+// fillMerged fills the current row with the values of merged cells that began above it.
 func (s *sheetRecords) fillMerged() {
 	s.reach = slices.DeleteFunc(s.reach, func(m mergedCell) bool { return m.last < s.row })
 	for _, m := range s.reach {

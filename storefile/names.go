@@ -25,12 +25,12 @@ const (
 	numFields
 )
 
-// fields has for each field what people call it in a mapping, what the API calls it in errors, and the folded usual
-// names of its column in order of preference. No usual name belongs to two fields.
+// fields describes each field: its name in a mapping, its name in the API's errors, and its usual column names. The
+// usual names are folded and in order of preference. No usual name belongs to two fields.
 //
-// Besides plain words the names are those of exports from Google Business Profile, Yext, Square, SafeGraph, WP Store
-// Locator (wpsl…), Store Locator Plus (sl…), apps of Shopify, ArcGIS (POINT_X), All The Places and OpenStreetMap
-// (addr:…), and the common ones in German, French, Spanish, Italian, Dutch and Portuguese.
+// The names include plain words, and the common ones in German, French, Spanish, Italian, Dutch and Portuguese. Others
+// come from exports of Google Business Profile, Yext, Square, SafeGraph, WP Store Locator (wpsl…), Store Locator Plus
+// (sl…), Shopify apps, ArcGIS (POINT_X), All The Places and OpenStreetMap (addr:…).
 var fields = [numFields]struct {
 	name, path string
 	usual      []string

@@ -10,16 +10,16 @@ import (
 	"github.com/shortline/shortline"
 )
 
-// ndjsonSource reads one store a line. A file whose first store is in the form of the API is taken at its word; any other
-// goes through the names of columns.
+// ndjsonSource reads one store per line. If the first store has the API's form, the file is decoded as the API would
+// decode it. Otherwise its properties are matched like column names.
 type ndjsonSource struct {
 	*lines
 	objects jsonObjects
 	keepRaw bool
 
 	skipped bool // the first line is over-long, was reported, and is still to be skipped
-	begun   bool // there was a line that is JSON
-	api     bool // the first of them is in the form of the API
+	begun   bool // a line of valid JSON was seen
+	api     bool // the first such line had the API's form
 }
 
 func (s *ndjsonSource) next() (Row, error) {
@@ -39,7 +39,7 @@ func (s *ndjsonSource) next() (Row, error) {
 			return Row{}, err
 		}
 		b, line := rejectedRow(bytes.TrimSpace(s.view(0, end))), s.line
-		s.take(next, 1) // b stays as it is until the next peek
+		s.take(next, 1) // b stays valid until the next peek
 		if len(b) == 0 {
 			continue
 		}
@@ -48,7 +48,7 @@ func (s *ndjsonSource) next() (Row, error) {
 	}
 }
 
-// exact are the fields that are not repaired in a store in the form of the API.
+// exact are the fields that are never repaired in a file in the API's form.
 var exact = []string{"id", "lat", "lng", "service_s"}
 
 func (s *ndjsonSource) row(line int, b []byte) (Row, error) {

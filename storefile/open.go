@@ -10,9 +10,9 @@ import (
 	"github.com/shortline/shortline"
 )
 
-// NewReader prepares to read r as o says. It reads the beginning of r, for CSV the header, and fails where that cannot
-// be what o.Format says, where a required field has no column, or where o.Columns names a field or column that is not
-// there. It reads ahead of the rows that it delivers.
+// NewReader prepares to read r. It reads the beginning of r, including the header of a CSV. It fails if that is not in
+// a readable format, if a required field has no column, or if o.Columns names an unknown field or column. The Reader
+// reads ahead of the rows that it returns.
 func NewReader(r io.Reader, o Options) (*Reader, error) {
 	o.maxObjectBytes = o.MaxRowBytes
 	if o.MaxRowBytes <= 0 {
@@ -28,7 +28,7 @@ func NewReader(r io.Reader, o Options) (*Reader, error) {
 	return newTextReader(br, o)
 }
 
-// steadyReader gives the error of r again and again: a bufio.Reader forgets one that it met when it peeked.
+// steadyReader keeps returning the first error of r, because a bufio.Reader forgets an error that it met in Peek.
 type steadyReader struct {
 	r   io.Reader
 	err error
@@ -42,7 +42,7 @@ func (s *steadyReader) Read(p []byte) (n int, err error) {
 	return n, s.err
 }
 
-// newTextReader reads a text in whatever format it is.
+// newTextReader reads a text in any supported format.
 func newTextReader(r io.Reader, o Options) (*Reader, error) {
 	raw := bufio.NewReaderSize(r, windowBytes)
 	if head, _ := raw.Peek(200); o.Encoding == "" {
@@ -53,14 +53,14 @@ func newTextReader(r io.Reader, o Options) (*Reader, error) {
 		return nil, err
 	}
 	br := bufio.NewReaderSize(text, windowBytes)
-	head, _ := br.Peek(headBytes) // an error comes again where it counts
+	head, _ := br.Peek(headBytes) // a later read returns the error again
 	mayBeEmpty := o.Format == "" || o.Format == NDJSON || o.Format == CSV
 	if len(bytes.TrimSpace(head)) == 0 && len(head) < headBytes && !mayBeEmpty {
 		return nil, errors.New("the file is empty")
 	}
 	script := scriptStart.Match(head)
 	if script {
-		_, _ = br.Discard(bytes.IndexAny(head, "[{")) // it is there
+		_, _ = br.Discard(bytes.IndexAny(head, "[{")) // these bytes are buffered
 		head, _ = br.Peek(headBytes)
 	}
 	usual, err := newColumns(Options{Columns: o.Columns})

@@ -5,11 +5,11 @@ import (
 	"slices"
 )
 
-// position is a longitude and a latitude, in this order, as GeoJSON has them.
+// position is a longitude and a latitude, in GeoJSON's order.
 type position [2]float64
 
-// inside returns a point within a polygon: its centre of gravity, or for one shaped like a U or a ring a point in its
-// widest part. The first ring is the outline, the others are holes. ok is false where it has no area.
+// inside returns a point within a polygon. That is its centroid or, for a shape like a U or a ring, a point in its
+// widest part. The first ring is the outline, and the others are holes. ok is false if the polygon has no area.
 func inside(rings [][]position) (p position, ok bool) {
 	if len(rings) == 0 {
 		return p, false
@@ -29,7 +29,7 @@ func centroid(ring []position) (p position, area float64) {
 	if len(ring) == 0 {
 		return p, 0
 	}
-	origin := ring[0] // keeps the products small, and so exact
+	origin := ring[0] // keeps the products small, for precision
 	for i, a := range ring {
 		b := ring[(i+1)%len(ring)]
 		ax, ay, bx, by := a[0]-origin[0], a[1]-origin[1], b[0]-origin[0], b[1]-origin[1]
@@ -44,7 +44,7 @@ func centroid(ring []position) (p position, area float64) {
 	return position{origin[0] + p[0]/area, origin[1] + p[1]/area}, math.Abs(area)
 }
 
-// contains tells whether a point is within the outline and in no hole.
+// contains reports whether a point is within the outline and outside all holes.
 func contains(rings [][]position, p position) bool {
 	left := 0
 	for _, x := range crossings(rings, p[1]) {
@@ -70,7 +70,8 @@ func crossings(rings [][]position, lat float64) []float64 {
 	return out
 }
 
-// widest returns the middle of the widest stretch within the polygon at some latitudes that no corner has.
+// widest returns the middle of the widest stretch within the polygon. It tries some latitudes that pass through no
+// corner.
 func widest(rings [][]position) (p position, ok bool) {
 	var lats []float64
 	for _, r := range rings {
@@ -80,7 +81,7 @@ func widest(rings [][]position) (p position, ok bool) {
 	}
 	slices.Sort(lats)
 	lats = slices.Compact(lats)
-	const most = 50 // latitudes to look at
+	const most = 50 // latitudes to try
 	width := 0.0
 	for i := 1; i < len(lats); i += 1 + len(lats)/most {
 		lat := (lats[i-1] + lats[i]) / 2

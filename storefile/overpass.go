@@ -29,7 +29,7 @@ type osmBounds struct {
 	MaxLon float64 `json:"maxlon"`
 }
 
-// parseOSM reads an object that has the type of an element; ok is false where it is none all the same.
+// parseOSM reads an object whose type names an OpenStreetMap element. ok is false if it turns out not to be one.
 func parseOSM(raw []byte) (e osmElement, ok bool) {
 	if json.Unmarshal(raw, &e) != nil || e.ID == "" {
 		return e, false
@@ -40,7 +40,7 @@ func parseOSM(raw []byte) (e osmElement, ok bool) {
 
 func (e *osmElement) row(line int, p properties) (Row, error) {
 	if len(e.Tags) == 0 {
-		return Row{}, errNoStore // but a corner of an outline
+		return Row{}, errNoStore // only a corner of an outline
 	}
 	p.read(nil, e.Tags)
 	if !p.col.named[fieldID] {
@@ -71,7 +71,7 @@ func (e *osmElement) place() (position, bool) {
 	return position{}, false
 }
 
-// outline is the way's geometry, or that of the longest way that a relation has.
+// outline returns a way's geometry, or the geometry of a relation's longest way.
 func (e *osmElement) outline() []position {
 	var out []position
 	for _, p := range e.Geometry {

@@ -9,10 +9,10 @@ import (
 	"strings"
 )
 
-// previewRows is how many rows of a sheet are looked at before it is read.
+// previewRows is how many rows of a sheet are examined before it is read.
 const previewRows = 30
 
-// read reads the sheet that is asked for.
+// read reads the requested sheet.
 func (w *workbook) read(o Options) (*Reader, error) {
 	o.Format = Excel
 	col, err := newColumns(o)
@@ -33,8 +33,8 @@ func (w *workbook) read(o Options) (*Reader, error) {
 	return &Reader{src: table, table: table, col: col, format: Excel, sheets: sheets}, nil
 }
 
-// pick finds the sheet to read: the one asked for, else the first that has a table. It returns the names of the sheets,
-// that one first.
+// pick finds the sheet to read: the requested one, or else the first with a table. It also returns the names of the
+// sheets, with the chosen one first.
 func (w *workbook) pick(o Options, col *columns) (*sheetRecords, []string, error) {
 	visible := slices.DeleteFunc(slices.Clone(w.sheets), func(s sheet) bool { return s.hidden })
 	if len(visible) == 0 {
@@ -93,7 +93,7 @@ func (w *workbook) pick(o Options, col *columns) (*sheetRecords, []string, error
 	return rec, append([]string{chosen.name}, others...), nil
 }
 
-// preview is what the first rows of a sheet tell.
+// preview summarises the first rows of a sheet.
 type preview struct {
 	width int
 	rank  int
@@ -118,7 +118,7 @@ func (w *workbook) preview(s sheet, o Options, col *columns) (preview, error) {
 		_, err := rec.next()
 		var bad *RowError
 		if err != nil && !errors.As(err, &bad) {
-			break // whoever reads on meets it again
+			break // the real read will meet the error again
 		}
 		known := 0
 		for i := range rec.len() {

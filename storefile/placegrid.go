@@ -5,16 +5,16 @@ import (
 	"slices"
 )
 
-// placeGrid counts stores by the degree of latitude and longitude that they lie in, and knows those that may be alone.
+// placeGrid counts stores in cells of one degree, and remembers the stores that may be isolated.
 type placeGrid struct {
 	count []uint32 // 180 by 360
 	first map[int]FoundRow
 }
 
-// Places are far from all others where there is none within lonelyDegrees (1,000 km) of their own.
+// A store is isolated if no other store is within lonelyDegrees (1,000 km).
 const lonelyDegrees = 9
 
-// add takes a place in. doubtful says that nothing else tells that the store is there.
+// add counts a store. doubtful means that nothing else confirms its place.
 func (g *placeGrid) add(row Row, doubtful bool) {
 	if g.count == nil {
 		g.count, g.first = make([]uint32, 180*360), map[int]FoundRow{}
@@ -28,8 +28,8 @@ func (g *placeGrid) add(row Row, doubtful bool) {
 	}
 }
 
-// lonely lists the stores that are far from all others, in the order of the file. Where there are many of them, that is
-// how the chain is.
+// lonely lists the isolated stores in file order. If there are many, it returns nil, because the chain is simply spread
+// out.
 func (g *placeGrid) lonely(rows int) []FoundRow {
 	if rows < 5 {
 		return nil

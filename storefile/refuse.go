@@ -9,7 +9,8 @@ import (
 	"strings"
 )
 
-// foreign are kinds of files without stores to read, by how they begin. What is said ends with the way out.
+// foreign are kinds of files that cannot be read for stores, recognised by their first bytes. Each message ends with
+// what to do.
 var foreign = []struct{ magic, what string }{
 	{"%PDF-", "a PDF; ask for the list as a spreadsheet, or copy its table into one and save that as CSV"},
 	{"\x89PNG", aPicture}, {"\xff\xd8\xff", aPicture}, {"GIF8", aPicture}, {"II*\x00", aPicture}, {"MM\x00*", aPicture},
@@ -35,9 +36,10 @@ const (
 	aShapefile = "a shapefile; export the layer as GeoJSON (in QGIS: Export, Save Features As) in EPSG:4326"
 )
 
-// refuse says what a file is that cannot hold stores, and what to do instead. It returns nil for all others.
+// refuse returns an error for a kind of file that cannot hold stores, and nil otherwise. The error names the kind and
+// says what to do instead.
 func refuse(r *bufio.Reader) error {
-	head, _ := r.Peek(512) // an error comes again where it counts
+	head, _ := r.Peek(512) // a later read returns the error again
 	for _, f := range foreign {
 		if bytes.HasPrefix(head, []byte(f.magic)) {
 			return errors.New("the data is " + f.what)
@@ -56,8 +58,8 @@ func refuse(r *bufio.Reader) error {
 
 const oleMagic = "\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1"
 
-// refuseOLE tells a workbook with a password from one of Excel before 2007: both are OLE files, and differ in the names of
-// the streams inside.
+// refuseOLE distinguishes a password-protected workbook from a workbook of Excel before 2007. Both are OLE files, but
+// their streams have different names.
 func refuseOLE(r *bufio.Reader) error {
 	names := oleNames(r)
 	switch {
@@ -71,10 +73,10 @@ func refuseOLE(r *bufio.Reader) error {
 	return errors.New("the workbook is in the old format of Excel (.xls); open it and save it as .xlsx or CSV")
 }
 
-// maxOLEBytes bounds how far the directory of an OLE file is looked for.
+// maxOLEBytes bounds how far an OLE file is searched for its directory.
 const maxOLEBytes = 64 << 20
 
-// oleNames returns the beginning of the directory of an OLE file as far as it can be read, without the zero bytes of UTF-16.
+// oleNames returns the readable start of an OLE file's directory, without the zero bytes of UTF-16.
 func oleNames(r *bufio.Reader) string {
 	head, err := r.Peek(512)
 	if err != nil {
@@ -91,6 +93,6 @@ func oleNames(r *bufio.Reader) string {
 	if _, err := io.CopyN(io.Discard, r, at); err != nil {
 		return ""
 	}
-	directory, _ := io.ReadAll(io.LimitReader(r, 4096)) // what there is will do
+	directory, _ := io.ReadAll(io.LimitReader(r, 4096)) // a partial read is enough
 	return strings.ReplaceAll(string(directory), "\x00", "")
 }

@@ -11,13 +11,13 @@ import (
 	"strings"
 )
 
-// ReasonColumn is the last column of a file of rejected rows, and the property of a rejected feature. A Reader passes
-// it over.
+// ReasonColumn names the last column in a file of rejected rows, and the matching property of a rejected feature. A
+// Reader ignores it.
 const ReasonColumn = "rejected because"
 
-// Rejects writes rejected rows as they came, each with the reason, into a file that a Reader reads again once they are
-// mended. Rows of a table make a CSV, of GeoJSON a FeatureCollection, and others a line of JSON each. Without any row
-// the file stays empty.
+// Rejects writes the original rejected rows to a file, each with its reason. A Reader can read that file once the rows
+// are corrected. A table gives a CSV, GeoJSON gives a FeatureCollection, and other formats give one line of JSON per
+// row. The file stays empty if there are no rows.
 type Rejects struct {
 	w     io.Writer
 	begin func() error // nil once it has begun
@@ -25,8 +25,8 @@ type Rejects struct {
 	end   func() error
 }
 
-// NewRejects prepares a file for the rejected rows of a Reader. asLines wants a line of JSON for each whatever the file
-// is: {"line":3,"id":"b-7","errors":[…],"row":{…}}.
+// NewRejects prepares a file for the rejected rows of a Reader. With asLines, each row is a line of JSON whatever the
+// input format: {"line":3,"id":"b-7","errors":[…],"row":{…}}.
 func NewRejects(w io.Writer, from *Reader, asLines bool) *Rejects {
 	nothing := func() error { return nil }
 	r := &Rejects{w: w, begin: nothing, end: nothing}
@@ -52,7 +52,7 @@ func (r *Rejects) Add(bad *RowError) error {
 	return r.add(bad)
 }
 
-// Close ends the file. It does not close the writer below.
+// Close ends the file. It does not close the underlying writer.
 func (r *Rejects) Close() error {
 	if r.begin != nil {
 		return nil
@@ -60,7 +60,7 @@ func (r *Rejects) Close() error {
 	return r.end()
 }
 
-// reason is what is wrong with a row in one line. Its number is said only where the row itself could not be kept.
+// reason describes a row's faults in one line. It includes the line number only if the row itself could not be kept.
 func reason(bad *RowError) string {
 	text := (&RowError{Faults: bad.Faults}).Error()
 	_, text, _ = strings.Cut(text, ": ")
@@ -78,7 +78,7 @@ func (r *Rejects) table(header []string, separator string) {
 	write := func(fields []string, last string) error {
 		out := make([]string, 0, len(fields)+1)
 		for i, f := range fields {
-			if i >= len(header) || !isReason(header[i]) { // that of the last time
+			if i >= len(header) || !isReason(header[i]) { // drop the reason from an earlier import
 				out = append(out, f)
 			}
 		}
@@ -107,13 +107,13 @@ func splitRecord(raw []byte, separator rune) []string {
 	in := csv.NewReader(bytes.NewReader(raw))
 	in.Comma = separator
 	fields, err := in.Read()
-	if err != nil { // there is none, or it is not what it promises to be
+	if err != nil { // Raw is missing or malformed
 		return strings.Fields(string(raw))
 	}
 	return fields
 }
 
-// protectCell protects a cell of which nobody knows whether it is text: numbers stay as they are.
+// protectCell protects a cell that may or may not be text. Numbers are unchanged.
 func protectCell(s string) string {
 	text := unprotect(s)
 	if strings.Trim(text, "-.,0123456789") == "" && strings.ContainsAny(text, "0123456789") {
@@ -139,10 +139,10 @@ func (r *Rejects) features() {
 	}
 }
 
-// withReason is a rejected feature with the reason as its last property.
+// withReason returns a rejected feature with the reason as its last property.
 func withReason(bad *RowError) []byte {
 	feature, properties := bad.Raw, []byte("{}")
-	if !json.Valid(feature) || feature[0] != '{' { // it was too long, or no feature at all
+	if !json.Valid(feature) || feature[0] != '{' { // it was too long, or not a feature
 		feature = []byte(`{"type":"Feature","geometry":null}`)
 	}
 	var f struct {
@@ -154,10 +154,10 @@ func withReason(bad *RowError) []byte {
 	return setMember(feature, "properties", setMember(properties, ReasonColumn, quoted(reason(bad))))
 }
 
-// setMember gives a member of a JSON object another value, or adds it as the last one, and leaves all else as it is.
+// setMember replaces the value of a member of a JSON object, or appends the member. Everything else is unchanged.
 func setMember(object []byte, name string, value []byte) []byte {
 	dec := json.NewDecoder(bytes.NewReader(object))
-	_, _ = dec.Token() // its bracket; whoever calls has seen that it is valid
+	_, _ = dec.Token() // the opening brace; the caller has validated the object
 	separator := ""
 	for dec.More() {
 		separator = ","
@@ -172,10 +172,10 @@ func setMember(object []byte, name string, value []byte) []byte {
 	return slices.Concat(object[:end], []byte(separator), quoted(name), []byte(":"), value, object[end:])
 }
 
-// quoted is a text in JSON.
+// quoted returns s as a JSON string.
 func quoted(s string) []byte {
 	var b bytes.Buffer
-	_ = newJSONEncoder(&b).Encode(s) // of a text, into memory
+	_ = newJSONEncoder(&b).Encode(s) // encoding a string into memory cannot fail
 	return bytes.TrimSuffix(b.Bytes(), []byte("\n"))
 }
 
@@ -199,7 +199,7 @@ func (r *Rejects) lines(header []string, separator string) {
 	}
 }
 
-// columnsOf makes an object of a row of a table, each column a member.
+// columnsOf turns a table row into an object with one member per column.
 func columnsOf(header, row []string) json.RawMessage {
 	var members [][]byte
 	for i, f := range row {
@@ -214,7 +214,7 @@ func columnsOf(header, row []string) json.RawMessage {
 	return slices.Concat([]byte("{"), bytes.Join(members, []byte(",")), []byte("}"))
 }
 
-// rejectedRow is the row in a line that Rejects wrote, or the line itself where it is another.
+// rejectedRow extracts the row from a line that Rejects wrote. It returns any other line unchanged.
 func rejectedRow(line []byte) []byte {
 	if !bytes.HasPrefix(line, []byte(`{"line":`)) {
 		return line

@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// rejected reads a file and gives that of its rejected rows.
+// rejected reads a file and returns the file of its rejected rows.
 func rejected(t *testing.T, in string, o Options, asLines bool) string {
 	t.Helper()
 	r, err := NewReader(strings.NewReader(in), o)
@@ -71,7 +71,8 @@ func TestRejectsAsLines(t *testing.T) {
 
 func TestRejectsOfGeoJSON(t *testing.T) {
 	in := `{"type":"FeatureCollection","features":[
-		{"type":"Feature","id":7,"properties":{"name":"","shop":"tea"},"geometry":{"type":"Point","coordinates":[1,2]}, "x":[1, 2]}]}`
+		{"type":"Feature","id":7,"properties":{"name":"","shop":"tea"},"geometry":{"type":"Point",` +
+		`"coordinates":[1,2]}, "x":[1, 2]}]}`
 	got := rejected(t, in, Options{}, false)
 	want := featuresBegin +
 		`{"type":"Feature","id":7,"properties":{"name":"","shop":"tea","rejected because":"name: is required"},` +

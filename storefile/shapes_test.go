@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// firstStore is the first store of a CSV in JSON, or what is wrong.
+// firstStore returns the first store of a CSV as JSON, or the error.
 func firstStore(t *testing.T, in string) string {
 	t.Helper()
 	r, err := NewReader(strings.NewReader(in), Options{Format: CSV})
@@ -27,7 +27,7 @@ func firstStore(t *testing.T, in string) string {
 	return out
 }
 
-// The shapes in which programs and people have lists of stores, each with a row of an invented one.
+// These are the layouts that programs and people use for lists of stores. Each has one invented store.
 func TestShapesOfLists(t *testing.T) {
 	for _, c := range []struct{ name, in, want string }{
 		{"Google Business Profile", "Store code,Business name,Address line 1,Address line 2,Locality," +

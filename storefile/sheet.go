@@ -18,13 +18,13 @@ type sheetRecords struct {
 	max  int // bytes of a row
 
 	row   int    // the number of the row that was read last
-	width int    // fields of a record; what stands to the right of them is left out
+	width int    // fields per record; cells further right are ignored
 	text  []byte // the fields, one after the other
 	ends  []int  // where each ends in text
-	err   error  // what ended the sheet
+	err   error  // the error that ended the sheet
 
-	merged []mergedCell // those that begin further down
-	reach  []mergedCell // those that began above and may reach the next row
+	merged []mergedCell // merged cells that begin further down
+	reach  []mergedCell // merged cells that began above and may reach the next row
 }
 
 func (w *workbook) openSheet(s sheet, maxBytes int) (*sheetRecords, error) {
@@ -46,7 +46,7 @@ func (s *sheetRecords) field(i int) []byte {
 	return s.text[start:s.ends[i]]
 }
 
-// next reads the next row that has a cell with something in it.
+// next reads the next row that is not empty.
 func (s *sheetRecords) next() (int, error) {
 	for s.err == nil {
 		t, err := s.xml.next()
@@ -101,7 +101,7 @@ func (s *sheetRecords) fault(detail string) error {
 	return bad
 }
 
-// pad gives the record the width of all.
+// pad extends the record to the common width.
 func (s *sheetRecords) pad() {
 	if s.width == 0 {
 		return
@@ -112,7 +112,7 @@ func (s *sheetRecords) pad() {
 	s.ends = s.ends[:s.width]
 }
 
-// readRow reads the cells of a row. fault is what is wrong with one of them.
+// readRow reads the cells of a row. fault describes a bad cell.
 func (s *sheetRecords) readRow() (fault string, err error) {
 	s.text, s.ends = s.text[:0], s.ends[:0]
 	for column := 0; ; {
@@ -157,7 +157,7 @@ func (s *sheetRecords) readRow() (fault string, err error) {
 	}
 }
 
-// columnOf is the number of a column, from 1, in a reference such as "AB12"; 0 where there is none.
+// columnOf returns the column number, from 1, of a reference such as "AB12". It returns 0 if there is none.
 func columnOf(ref string) int {
 	n := 0
 	for i := 0; i < len(ref) && ref[i] >= 'A' && n <= maxSheetWidth; i++ {
@@ -166,7 +166,7 @@ func columnOf(ref string) int {
 	return n
 }
 
-// cell reads the cell that has just begun. fault tells a value that is not there.
+// cell reads the cell that has just begun. fault reports a missing value.
 func (s *sheetRecords) cell(c *xml.StartElement) (text, fault string, err error) {
 	kind, style := attr(c, "t"), attr(c, "s")
 	var value string
@@ -204,7 +204,7 @@ func (s *sheetRecords) cell(c *xml.StartElement) (text, fault string, err error)
 	}
 }
 
-// shown is the text that people see in a cell, but no number is shortened.
+// shown returns the text that people see in a cell, except that numbers keep all their digits.
 func (s *sheetRecords) shown(kind, style, value string) (string, error) {
 	switch kind {
 	case "s":

@@ -11,8 +11,7 @@ import (
 
 const blanks = " \t\r\n"
 
-// tell says which format a text is in by how it begins. declared is what it is said to be, which counts where the text
-// leaves that open.
+// tell detects the format of a text from its beginning. The declared format counts only if the text is ambiguous.
 func tell(head []byte, declared Format, col *columns) Format {
 	head = bytes.TrimLeft(head, blanks+"\x1e")
 	if len(head) == 0 {
@@ -33,7 +32,7 @@ func tell(head []byte, declared Format, col *columns) Format {
 	s, end, broken := lookAt(head, col)
 	oneLine := !bytes.ContainsAny(bytes.Trim(head[:end], blanks), "\n")
 	if after := head[end:]; len(after) > 1 && after[0] == '\r' && after[1] != '\n' {
-		oneLine = false // lines that end in carriage returns alone are none for ndjsonSource
+		oneLine = false // ndjsonSource does not split lines at lone carriage returns
 	}
 	manyLines := declared == NDJSON || anotherObject(head)
 	switch {
@@ -45,28 +44,28 @@ func tell(head []byte, declared Format, col *columns) Format {
 	return JSON
 }
 
-// scriptStart is what stands before the value in a script: "var stores = [", "callback({".
+// scriptStart matches the text before the value in a script: "var stores = [", "callback({".
 var scriptStart = regexp.MustCompile(
 	`^\s*(?:/\*\*/\s*)?(?:(?:var|let|const)\s)?\s*[A-Za-z_$][\w.$]*\s*[=(]\s*[\[{]\s*["\[{\]}]`)
 
-// anotherObject tells whether the second line begins as the first one does, with an object.
+// anotherObject reports whether the second line also begins with an object.
 func anotherObject(head []byte) bool {
 	_, second, _ := bytes.Cut(head, []byte("\n"))
 	return bytes.HasPrefix(second, []byte("{"))
 }
 
-// shape is what the beginning of a JSON object shows of it.
+// shape describes a JSON object, judged by its beginning.
 type shape struct {
 	feature  bool // it calls itself a GeoJSON Feature
 	features bool // it has an array of features
-	list     bool // it has an array that is called as lists of stores are, with objects in it
+	list     bool // it has an array of objects under one of listNames
 	places   bool // it has an array of objects with a place, perhaps some levels down
 	stores   bool // it has objects with a place and a name
 	place    bool // it has coordinates or an address, perhaps some levels down
 	named    bool // it has an id or a name
 }
 
-// holdsStores tells whether the object is no store but has some inside.
+// holdsStores reports whether the object is a container of stores rather than a store.
 func (s shape) holdsStores() bool {
 	if s.feature || s.place && s.named && !s.list {
 		return false
@@ -74,18 +73,18 @@ func (s shape) holdsStores() bool {
 	return s.features || s.list || s.places || s.stores
 }
 
-// listNames are what the member with the stores is usually called, folded.
+// listNames are the usual names of the member that holds the stores, folded.
 var listNames = []string{
 	"stores", "locations", "elements", "shops", "branches", "places", "pois", "outlets", "dealers",
 	"restaurants", "entities",
 	"data", "items", "results", "records", "rows", "markers", "hits", "edges", "graph",
 }
 
-// maxLookDepth is how far below an object its place and its lists of stores are looked for.
+// maxLookDepth is how deep an object is searched for its place and for lists of stores.
 const maxLookDepth = 5
 
-// lookAt looks at the JSON object that head begins with. end is where it ends, 0 where that is out of sight; broken tells
-// that it is not JSON.
+// lookAt examines the JSON object at the start of head. end is where the object ends, or 0 if that is beyond head.
+// broken means that it is not valid JSON.
 func lookAt(head []byte, col *columns) (s shape, end int, broken bool) {
 	s, end, broken = lookOnce(head, col)
 	if broken {
@@ -114,7 +113,7 @@ type looker struct {
 	col *columns
 }
 
-// object looks at the members of an object that has been opened. What was seen before an error counts.
+// object examines the members of an opened object. Findings made before an error are kept.
 func (l *looker) object(s *shape, depth int) error {
 	var lat, lng bool
 	for l.dec.More() {

@@ -1,30 +1,30 @@
-// Package storefile reads stores from files that people have.
+// Package storefile reads stores from the files that people already have.
 //
-// It promises to read as a stream: memory depends on Options.MaxRowBytes, never on the length of the input, of a line or
-// of a quoted field. A bad row costs that row alone, is named with the line where it starts, and reading goes on. Every
-// Row that comes out is normalised and passes shortline's Validate. It knows neither HTTP nor terminals, and validating
-// needs the time zone database (import time/tzdata where the system may lack it).
+// It reads as a stream. Memory use depends on Options.MaxRowBytes, never on the length of the input, a line or a quoted
+// field. A bad row is reported with the line where it starts, no other row is lost, and reading continues. Every Row is
+// normalised and passes shortline's Validate. The package knows nothing of HTTP or terminals. Validation needs the time
+// zone database, so import time/tzdata if the system may lack it.
 //
 // # What is read
 //
-// The content of a file tells its format, not its name:
+// The format is detected from a file's content, not from its name:
 //
 //   - Tables: CSV with any usual separator, and Excel workbooks (.xlsx, .xlsm).
-//   - JSON: one store a line, an array, or an object with an array of stores somewhere inside. A store is an object with a
-//     place or an address. Its properties may stand in objects of their own: {"geo":{"latitude":…}}. What Overpass
-//     writes is known.
-//   - GeoJSON: a FeatureCollection, or Features one after the other. A store that is drawn as an outline lies at a point
-//     inside, one that is drawn as a line in its middle.
+//   - JSON: one store per line, an array, or an object with an array of stores somewhere inside. A store is an object
+//     with a place or an address. Its properties may be nested: {"geo":{"latitude":…}}. The output of Overpass is
+//     supported.
+//   - GeoJSON: a FeatureCollection, or a sequence of Features. A store that is drawn as an outline gets a point inside
+//     it. A store that is drawn as a line gets the line's middle.
 //   - KML and KMZ, as Google My Maps writes them, and the waypoints of GPX.
-//   - A ZIP archive with one of these in it.
+//   - A ZIP archive that contains one of these.
 //
-// A file with one store a line whose first store is in the form of the API is taken at its word: unknown fields are
-// refused. In all others the names of columns and properties say what they are; names.go lists those that are known.
+// A file with one store per line is read strictly if its first store has the API's form: unknown fields are refused.
+// In all other files, columns and properties are recognised by name. names.go lists the known names.
 //
 // # Bounds
 //
-// Archives and workbooks are kept until they are read, in up to 4 MiB of memory or else in a temporary file of up to
-// 256 MiB that goes with the Reader. The texts that the cells of a workbook share take up to 128 MiB.
+// An archive or workbook is kept until it has been read. It uses up to 4 MiB of memory, or else a temporary file of up
+// to 256 MiB that is released with the Reader. A workbook's shared strings take up to 128 MiB.
 package storefile
 
 import (
@@ -40,7 +40,7 @@ import (
 	"github.com/shortline/shortline"
 )
 
-// Format is a way to write stores into a file.
+// Format is a file format for stores.
 type Format string
 
 // The formats that can be read.
@@ -54,7 +54,7 @@ const (
 	GPX     Format = "gpx"
 )
 
-// formatNames has what people call each format, most usual first.
+// formatNames lists the names of each format, the most common first.
 var formatNames = []struct {
 	Format
 	names []string
@@ -77,7 +77,7 @@ func Formats() []Format {
 	return out
 }
 
-// ParseFormat returns the format that people call s, whatever its case, such as "jsonl" for NDJSON.
+// ParseFormat returns the format named s, ignoring case. For example, "jsonl" is NDJSON.
 func ParseFormat(s string) (Format, error) {
 	name := strings.ToLower(strings.TrimSpace(s))
 	for _, f := range formatNames {
@@ -88,7 +88,7 @@ func ParseFormat(s string) (Format, error) {
 	return "", fmt.Errorf("unknown format %q; known are csv, xlsx, json, geojson, ndjson, kml and gpx", s)
 }
 
-// FormatOf tells the format of a file by its extension, looking past a final .gz. A .json file is GeoJSON.
+// FormatOf returns the format of a file by its extension, ignoring a final .gz. A .json file is GeoJSON.
 func FormatOf(filename string) (Format, bool) {
 	name := strings.TrimSuffix(strings.ToLower(filename), ".gz")
 	ext := strings.TrimPrefix(path.Ext(name), ".")
@@ -101,71 +101,72 @@ func FormatOf(filename string) (Format, bool) {
 
 // Options says how to read. The zero value reads every format.
 type Options struct {
-	// Format is what the file is said to be. Its content decides; Format counts only where that says nothing. Empty is fine.
+	// Format is the declared format, and may be empty. It counts only if the content does not decide.
 	Format Format
 	// Sheet is the name of a workbook's sheet, or its number from 1. Empty means the first one with a table.
 	Sheet string
-	// Columns names the column (CSV) or property (GeoJSON) of a field where the usual names do not find it, by field as
-	// in Fields. An empty column leaves the field out. NDJSON has fixed names, and GeoJSON a fixed place for lat and lng;
-	// there it is an error. The column's case and punctuation matter only where two differ in nothing else.
+	// Columns maps a field, named as in Fields, to its column or property. It is for columns without a usual name. An
+	// empty column leaves the field out. NDJSON in the API's form has fixed names. GeoJSON takes lat and lng from the
+	// geometry, and mapping them is an error. A column's case and punctuation matter only if two columns differ in
+	// nothing else.
 	Columns map[string]string
-	// MaxRowBytes bounds one row: a CSV record, the cells of a workbook's row, a JSON object. 0 means
-	// shortline.MaxStoreJSON, and for JSON eight times as much, for an outline or the photos of a place may take that.
+	// MaxRowBytes bounds one row: a CSV record, the cells of a workbook's row, or a JSON object. 0 means
+	// shortline.MaxStoreJSON, or eight times that for JSON, where an outline or a place's photos may need it.
 	MaxRowBytes int
-	// Encoding is what the text is written in, by its name in web pages: "windows-1250", "shift_jis". "" tells it from the
-	// text; a byte order mark always wins.
+	// Encoding is the text's encoding as web pages name it: "windows-1250", "shift_jis". If it is "", the encoding is
+	// detected. A byte order mark always wins.
 	Encoding string
-	// IDFrom names the fields, as in Fields, of which an id is made where the file has no column of ids. nil is the
-	// default choice: name and address, or name and place.
+	// IDFrom names the fields, as in Fields, from which ids are made if the file has no id column. nil means name and
+	// address, or name and place.
 	IDFrom []string
 	// KeepRaw asks for Row.Raw.
 	KeepRaw bool
 
-	maxObjectBytes int // MaxRowBytes of JSON
+	maxObjectBytes int // MaxRowBytes for JSON
 }
 
-// windowBytes is how much of a file is looked at to tell what it is.
+// windowBytes is how much of a file is examined to detect its format.
 const windowBytes = 64 << 10
 
-// maxSkipBytes bounds how far an over-long line or value is followed before the file is given up.
+// maxSkipBytes bounds how much of an over-long line or value is skipped before the whole file fails.
 const maxSkipBytes = 16 << 20
 
 // Row is one good row.
 type Row struct {
-	// Line is the number, from 1, of the line of the file where the row starts.
+	// Line is the line of the file where the row starts, from 1.
 	Line int
 	// Store is normalised and valid.
 	Store shortline.Store
-	// Notes tells which values were changed in a way that loses something, such as an address that was cut.
+	// Notes lists the values that lost information, such as an address that was cut.
 	Notes []shortline.FieldError
-	// GivenID is the id in the file, where the store's is another one because it has characters that no id may have.
+	// GivenID is the id in the file, if it had invalid characters and the store got another id.
 	GivenID string
-	// Raw is what RowError.Raw is, where Options.KeepRaw asks for it.
+	// Raw is like RowError.Raw. It is set only with Options.KeepRaw.
 	Raw []byte
 }
 
-// RowError is one bad row; reading goes on after it.
+// RowError is one bad row. Reading continues after it.
 type RowError struct {
-	// Line is the number, from 1, of the line of the file where the row starts.
+	// Line is the line of the file where the row starts, from 1.
 	Line int `json:"line"`
 	// ID is the row's id as far as it could be read. It need not be a valid one.
 	ID string `json:"id,omitempty"`
-	// Faults has at least one entry; its Field is "row" for what concerns the row as a whole.
+	// Faults has at least one entry. A fault of the whole row has the Field "row".
 	Faults []shortline.FieldError `json:"errors"`
-	// Raw is the row as it came, in UTF-8. Of a table it is one well-formed record of CSV without its line end, with the
-	// separator of Reader.Separator and at least as many fields as Reader.Header, so that more can follow. It is nil where
-	// the row is too long to be kept.
+	// Raw is the original row in UTF-8, or nil if the row is too long to keep. For a table it is one well-formed CSV
+	// record without its line end. The record uses Reader.Separator and has at least as many fields as Reader.Header,
+	// so more can be appended.
 	Raw []byte `json:"-"`
 }
 
-// Bounds of what a RowError says, for rows may be hostile.
+// These bound the size of a RowError, because rows may be hostile.
 const (
 	maxFaults      = 16
 	maxDetailBytes = 400
 	rowField       = "row"
 )
 
-// Error tells the line, the store and every fault in one line of printable text.
+// Error returns the line, the store and every fault as one line of printable text.
 func (e *RowError) Error() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "line %d", e.Line)
@@ -218,19 +219,19 @@ func rowFault(line int, format string, args ...any) *RowError {
 type Reader struct {
 	src interface{ next() (Row, error) }
 	col *columns
-	err error // the end of the file or what ended it
+	err error // io.EOF, or the error that ended the file
 
-	table *tableSource // src, where it is one
+	table *tableSource // src, if it is a table
 
 	format Format
-	sheets []string // of a workbook, the one that is read first
+	sheets []string // a workbook's sheets, starting with the one being read
 
-	release func() // gives back what the file took, nil for nothing
+	release func() // frees the file's resources; may be nil
 }
 
-// Next returns the next good row. A *RowError is a bad row: call Next again. io.EOF is the end of the file, and any other
-// error is why the rest of it cannot be read; both come again on every further call. Lines never decrease from call to
-// call. The Row does not share memory with the Reader's buffers.
+// Next returns the next good row. After a *RowError, which is a bad row, call Next again. io.EOF is the end of the
+// file, and any other error says why the rest cannot be read. Every further call returns that same error. Line numbers
+// never decrease. The Row does not share memory with the Reader's buffers.
 func (r *Reader) Next() (Row, error) {
 	if r.err != nil {
 		return Row{}, r.err
@@ -246,10 +247,10 @@ func (r *Reader) Next() (Row, error) {
 	return row, err
 }
 
-// Format tells what the file is, by its content.
+// Format returns the format that was detected from the content.
 func (r *Reader) Format() Format { return r.format }
 
-// Sheets tells which sheet of a workbook is read, and which others people see in it. There is none in other formats.
+// Sheets returns the sheet being read and the workbook's other visible sheets. Other formats have no sheets.
 func (r *Reader) Sheets() (read string, others []string) {
 	if len(r.sheets) == 0 {
 		return "", nil
@@ -257,16 +258,16 @@ func (r *Reader) Sheets() (read string, others []string) {
 	return r.sheets[0], slices.Clone(r.sheets[1:])
 }
 
-// Mapping tells which column (CSV) or property (GeoJSON, of those seen so far) each field is read from, by field as in
-// Fields. A field without one is not in it, except with "" where Options.Columns leaves it out. Given as Options.Columns
-// for the same CSV file it yields itself.
+// Mapping maps each field, named as in Fields, to its column (CSV) or property (GeoJSON, among those seen so far). A
+// field without one is absent, or maps to "" if Options.Columns leaves it out. Passing the result as Options.Columns
+// for the same CSV file gives the same mapping.
 func (r *Reader) Mapping() map[string]string { return r.col.mapping() }
 
-// Ignored lists the columns that are not read, in the order of the file; for GeoJSON the properties met so far, at most
+// Ignored lists the columns that are not read, in file order. For GeoJSON it lists such properties seen so far, at most
 // a few hundred.
 func (r *Reader) Ignored() []string { return slices.DeleteFunc(slices.Clone(r.col.ignored), isReason) }
 
-// IDFrom lists the fields, as in Fields, of which ids are made; nil where the file has ids.
+// IDFrom lists the fields, as in Fields, from which ids are made. It returns nil if the file has ids.
 func (r *Reader) IDFrom() []string {
 	var names []string
 	for _, f := range r.col.idFrom {
@@ -275,7 +276,7 @@ func (r *Reader) IDFrom() []string {
 	return names
 }
 
-// Header lists the columns of a table in the order of the file; nil where the file is none.
+// Header lists the columns of a table in file order. It returns nil if the file is not a table.
 func (r *Reader) Header() []string {
 	if r.table == nil {
 		return nil
@@ -283,7 +284,7 @@ func (r *Reader) Header() []string {
 	return slices.Clone(r.table.header)
 }
 
-// Separator is what stands between two fields of a table, "" where the file is none.
+// Separator returns a table's field separator, or "" if the file is not a table.
 func (r *Reader) Separator() string {
 	if r.table == nil {
 		return ""
@@ -291,7 +292,7 @@ func (r *Reader) Separator() string {
 	return r.table.rec.separator()
 }
 
-// AppendNDJSON appends the store and a line feed to dst, in the form that NDJSON reads.
+// AppendNDJSON appends the store to dst as one line of NDJSON, with its line feed.
 func AppendNDJSON(dst []byte, s *shortline.Store) ([]byte, error) {
 	b, err := json.Marshal(s)
 	if err != nil {

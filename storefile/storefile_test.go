@@ -15,7 +15,7 @@ import (
 	"github.com/shortline/shortline"
 )
 
-// outcome is everything that a file gives.
+// outcome is the whole result of reading a file.
 type outcome struct {
 	rows []Row
 	bad  []string // RowError.Error of each
@@ -70,7 +70,7 @@ func drain(t testing.TB, r *Reader) (out outcome) {
 	}
 }
 
-// brief is a row in a few characters: line, id, name, place.
+// brief summarises each row: line, id, name, place.
 func (o outcome) brief() []string {
 	var out []string
 	for _, r := range o.rows {
@@ -79,7 +79,7 @@ func (o outcome) brief() []string {
 	return out
 }
 
-// rowsCase is an input and what comes of it. The bad rows are compared by how they begin, the end by what it contains.
+// rowsCase is an input with its expected result. Bad rows are matched by prefix, and the final error by substring.
 type rowsCase struct {
 	name string
 	in   string
@@ -288,7 +288,7 @@ func TestAppendNDJSONReadsBack(t *testing.T) {
 	}
 }
 
-// mapIsIdempotent holds that what a reader found, asked for by name, is found again.
+// mapIsIdempotent checks that passing a reader's mapping as Options.Columns gives the same mapping.
 func mapIsIdempotent(t testing.TB, in string, r *Reader, o Options) {
 	t.Helper()
 	o.Columns = r.Mapping()

@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// endless repeats a text for ever after a beginning.
+// endless yields a prefix and then repeats a text for ever.
 type endless struct {
 	begin, again string
 	at           int
@@ -27,7 +27,7 @@ func (e *endless) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-// allocated runs f and returns how many bytes it allocated, used or not: what grows with the input would show.
+// allocated runs f and returns the bytes that it allocated, including garbage. Any growth with the input shows there.
 func allocated(f func()) uint64 {
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
@@ -36,7 +36,7 @@ func allocated(f func()) uint64 {
 	return after.TotalAlloc - before.TotalAlloc
 }
 
-// An input without an end is given up after maxSkipBytes, and all allocations together stay below 4 MiB.
+// An endless input fails after maxSkipBytes, and all allocations together stay below 4 MiB.
 func TestEndlessInputEndsInBoundedMemory(t *testing.T) {
 	for _, c := range []struct {
 		name         string
@@ -136,7 +136,7 @@ func (g *generated) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-// generate has n rows; with a zone, reading is dominated by loading it.
+// generate returns a file of n rows. With a zone, loading the zone dominates the reading time.
 func generate(f Format, n int, zone string) io.Reader {
 	switch f {
 	case CSV:
@@ -160,8 +160,8 @@ func generate(f Format, n int, zone string) io.Reader {
 		}}
 }
 
-// The heap after many rows is no larger than after few. What is live is measured, so that the collector's timing does not
-// matter.
+// The heap after many rows is no larger than after a few. The test measures live memory, so the collector's timing does
+// not matter.
 func TestHeapDoesNotGrowWithTheFile(t *testing.T) {
 	const n = 100_000
 	for _, f := range []Format{CSV, NDJSON, GeoJSON} {

@@ -10,36 +10,36 @@ import (
 	"github.com/shortline/shortline/almanac"
 )
 
-// Survey looks at the good rows of a file together and tells what looks wrong in the whole. Its zero value is ready for
-// use. It takes some 14 bytes a row.
+// Survey examines the good rows of a file together and reports what looks wrong. Its zero value is ready for use. It
+// takes about 14 bytes per row.
 type Survey struct {
 	rows    int
 	ids     idTable
 	places  placeGrid
 	found   map[Kind]*Finding
-	country string // the last one named, and its code
+	country string // the last country seen, and its code
 	code    string
 }
 
 // Kind names what a Finding is about, for programs.
 type Kind string
 
-// The kinds of findings, in the order in which Report has them.
+// The kinds of findings, in the order of Report.
 const (
-	DuplicateID  Kind = "duplicate-id"  // a row has the id of an earlier one, whose store it replaces
-	ChangedID    Kind = "changed-id"    // the id in the file has characters that no id may have
+	DuplicateID  Kind = "duplicate-id"  // a row repeats an earlier id and replaces that store
+	ChangedID    Kind = "changed-id"    // the id in the file has invalid characters
 	DecimalIDs   Kind = "decimal-ids"   // ids such as 1001.0
 	NullIsland   Kind = "null-island"   // the coordinates are 0, 0
-	Swapped      Kind = "swapped"       // the columns of latitude and longitude look exchanged
-	SwappedRows  Kind = "swapped-rows"  // latitude and longitude look exchanged in some rows
+	Swapped      Kind = "swapped"       // the columns of latitude and longitude look swapped
+	SwappedRows  Kind = "swapped-rows"  // latitude and longitude look swapped in some rows
 	OtherCountry Kind = "other-country" // the place is not in the country that the row names
 	FarAway      Kind = "far-away"      // the place is at sea or far from all others
-	DroppedHours Kind = "dropped-hours" // there were hours, and they could not be read
-	NoHours      Kind = "no-hours"      // there were none
+	DroppedHours Kind = "dropped-hours" // the row's hours could not be read
+	NoHours      Kind = "no-hours"      // the row has no hours
 	NoTimezone   Kind = "no-timezone"   // the row names no time zone
 )
 
-// wording has the text of a finding, of one row and of several, and the remedy.
+// wording holds each finding's text, in singular and plural, and its remedy.
 var wording = []struct {
 	kind              Kind
 	one, many, remedy string
@@ -106,9 +106,9 @@ type Finding struct {
 	Kind Kind `json:"kind" doc:"What was found, such as no-hours or duplicate-id"`
 	// Count is how many rows have it.
 	Count int `json:"count" doc:"How many rows have it"`
-	// Text says what it is, with the count: "3 stores have no hours, …".
+	// Text describes the finding, with the count: "3 stores have no hours, …".
 	Text string `json:"text" doc:"The finding in words"`
-	// Rows are the first few of them, in the order of the file.
+	// Rows are the first few affected rows, in file order.
 	Rows []FoundRow `json:"rows" doc:"The first few of those rows"`
 	// Remedy is a sentence that says what to do about it, without naming a flag or a parameter.
 	Remedy string `json:"remedy" doc:"What to do about it"`
@@ -120,7 +120,7 @@ type FoundRow struct {
 	ID   string `json:"id" doc:"The store's id"`
 	// First is the line of the first row with the same id, for a DuplicateID.
 	First int `json:"first_line,omitempty" doc:"The line of the first row with the same id"`
-	// Given is the id in the file, where the store has another one.
+	// Given is the id in the file, if the store got another one.
 	Given string `json:"given_id,omitempty" doc:"The id in the file, where the store got another one"`
 }
 
@@ -128,7 +128,7 @@ const maxFoundRows = 5
 
 var decimalID = regexp.MustCompile(`^[0-9]+\.0$`)
 
-// Add takes in the next good row. It returns the line of the first row with the same id, 0 where this is the first.
+// Add records the next good row. It returns the line of the first row with the same id, or 0 if the id is new.
 func (s *Survey) Add(row Row) (first int) {
 	s.rows++
 	st := &row.Store
@@ -155,7 +155,7 @@ func (s *Survey) Add(row Row) (first int) {
 	return first
 }
 
-// addPlace looks whether the store is where its row says, as far as that says anything.
+// addPlace checks the store's coordinates against anything else that its row says about the place.
 func (s *Survey) addPlace(row Row) {
 	lat, lng := row.Store.Lat, row.Store.Lng
 	if math.Abs(lat) < 0.01 && math.Abs(lng) < 0.01 {
@@ -205,7 +205,7 @@ func (f *Finding) add(r FoundRow) {
 	}
 }
 
-// Report tells what looks wrong so far.
+// Report returns the findings so far.
 func (s *Survey) Report() []Finding {
 	var out []Finding
 	for _, w := range wording {

@@ -9,7 +9,7 @@ import (
 	"github.com/shortline/shortline"
 )
 
-// surveyed is what a Survey finds in a CSV: kind, count and lines of each finding.
+// surveyed returns the kind, count and lines of each finding in a CSV.
 func surveyed(t *testing.T, in string) []string {
 	t.Helper()
 	var s Survey

@@ -8,41 +8,42 @@ import (
 	"unicode/utf8"
 )
 
-// A table begins with the names of its columns. A title, a line "sep=;" and blank rows may stand above them, and they
-// may come again further down. The first rows tell what separates the fields (comma, semicolon, tab or '|').
+// A table begins with a header that names its columns. A title, a line "sep=;" and blank rows may come before the
+// header, and the header may be repeated further down. The separator (comma, semicolon, tab or '|') is detected from
+// the first rows.
 //
-//   - Columns are found whatever the case, accents and punctuation of their names; names.go lists those that are known.
-//     Options.Columns wins over them. The hours may have a column for each day, or two for when it opens and closes.
-//   - A column "number" or "code" has ids, unless the first rows show that it has house numbers or postcodes.
-//   - Coordinates may have decimal commas, minutes, letters for north and west, or stand in one column.
-//   - ids.go tells what becomes of ids, and of what they are made where there are none.
-//   - Hours and time zones that cannot be read are left out with a note. A part of the address that is too long is cut.
-//   - Line breaks and tabs within a text become a blank, and ="00123" is 00123. U+0080 to U+009F become the characters
-//     that they are in Windows-1252, for nothing else writes them.
+//   - Column names are matched without case, accents and punctuation. names.go lists the known names, and
+//     Options.Columns overrides them. The hours may have one column per day, or two for opening and closing.
+//   - A column "number" or "code" holds ids, unless the first rows show house numbers or postcodes.
+//   - Coordinates may have decimal commas, minutes or hemisphere letters, and may share one column.
+//   - ids.go explains how ids are converted, and how they are made if there are none.
+//   - Unreadable hours and time zones are left out with a note. A part of the address that is too long is cut.
+//   - Line breaks and tabs within a text become a space, and ="00123" becomes 00123. U+0080 to U+009F are read as
+//     Windows-1252, because nothing else produces them.
 //
-// Whatever else is wrong rejects the row.
+// Any other fault rejects the row.
 
-// tableRecords are the rows of a table, be it of a text or of a workbook.
+// tableRecords are the rows of a table, from a text or a workbook.
 type tableRecords interface {
-	// next reads the record after the last one and returns the line where it starts. A *RowError costs that record
-	// alone, io.EOF is the end of the table, and anything else ended the file.
+	// next reads the next record and returns the line where it starts. A *RowError loses only that record. io.EOF is
+	// the end of the table, and any other error ends the file.
 	next() (line int, err error)
-	// len is how many fields the record has that next has read.
+	// len returns the number of fields in the current record.
 	len() int
-	// field is the i-th of them, valid until the next call of next.
+	// field returns the i-th field. It is valid until the next call of next.
 	field(i int) []byte
-	// separator is one character that stands between two fields.
+	// separator returns the one character that separates fields.
 	separator() string
 }
 
-// tableSource makes stores of records, one of the first of which names the columns.
+// tableSource turns records into stores. One of the first records is the header.
 type tableSource struct {
 	rec    *ahead
 	col    *columns
 	header []string
 	column [numFields]int // of each field, or -1
-	spare  int            // the column that has an id where the one of ids has none, or -1
-	needed int            // so many fields a record must have
+	spare  int            // the fallback column for missing ids, or -1
+	needed int            // the minimum number of fields in a record
 
 	keepRaw bool
 	memo    memo
@@ -94,7 +95,7 @@ func (s *tableSource) next() (Row, error) {
 	}
 }
 
-// raw is the record as one of CSV, filled up to the length of the header.
+// raw returns the record as CSV, padded to the length of the header.
 func (s *tableSource) raw() []byte { return rawRecord(s.rec, len(s.header)) }
 
 func rawRecord(rec tableRecords, width int) []byte {
@@ -111,7 +112,7 @@ func rawRecord(rec tableRecords, width int) []byte {
 	return out
 }
 
-// appendField appends a field as CSV has it, in UTF-8.
+// appendField appends a field as CSV, in UTF-8.
 func appendField(dst, field []byte, sep string) []byte {
 	field = bytes.ToValidUTF8(field, []byte("\uFFFD"))
 	if !bytes.ContainsAny(field, "\"\r\n"+sep) && !bytes.HasPrefix(field, []byte(" ")) {
@@ -122,7 +123,7 @@ func appendField(dst, field []byte, sep string) []byte {
 	return append(dst, '"')
 }
 
-// fits tells whether a record of n fields is a row. Some programs leave empty fields at the end out, and others add
+// fits reports whether a record of n fields is a valid row. Some programs omit trailing empty fields, and others add
 // some.
 func (s *tableSource) fits(n int) bool {
 	for i := len(s.header); i < n; i++ {
@@ -140,8 +141,8 @@ func plural(n int) string {
 	return "s"
 }
 
-// blank tells whether no field of the record says anything. The end of a block of code is nothing either: people copy
-// tables out of chats.
+// blank reports whether all fields of the record are empty. The end of a code block also counts as blank, because
+// people copy tables out of chats.
 func (s *tableSource) blank() bool {
 	if s.rec.len() == 1 && string(s.rec.field(0)) == "```" {
 		return true
@@ -154,7 +155,7 @@ func (s *tableSource) blank() bool {
 	return true
 }
 
-// headerAgain tells whether the record names the columns once more, as where files were put together.
+// headerAgain reports whether the record repeats the header, as happens in concatenated files.
 func (s *tableSource) headerAgain() bool {
 	i := s.column[fieldName]
 	if i >= s.rec.len() || len(s.rec.field(i)) > len(s.header[i])+8 || cellText(string(s.rec.field(i))) != s.header[i] {

@@ -13,13 +13,13 @@ import (
 	"github.com/shortline/shortline"
 )
 
-// values are the texts of one row, cleaned, on their way to a store.
+// values are the cleaned texts of one row, from which a store is made.
 type values struct {
 	text   [numFields]string
-	tags   []string  // beside the ones in text
-	point  *point    // in place of the texts of lat and lng
-	week   [7]string // the hours of each day, Monday first, where they stand apart
-	idFrom []field   // of which the id is made, or nil
+	tags   []string  // in addition to those in text
+	point  *point    // replaces the texts of lat and lng
+	week   [7]string // the hours of each day, Monday first, if given separately
+	idFrom []field   // the fields from which the id is made, or nil
 	memo   *memo     // may be nil
 	faults []shortline.FieldError
 }
@@ -30,7 +30,7 @@ func (v *values) fault(f field, detail string) {
 	v.faults = append(v.faults, shortline.FieldError{Field: fields[f].path, Detail: detail})
 }
 
-// row makes the Row or the *RowError. Hours and a time zone that cannot be read do not cost the store.
+// row makes the Row or the *RowError. Unreadable hours or an unreadable time zone do not reject the store.
 func (v *values) row(line int) (Row, error) {
 	t := &v.text
 	row := Row{Line: line, Notes: v.dropErrors()}
@@ -58,7 +58,7 @@ func (v *values) row(line int) (Row, error) {
 	row.Notes = append(row.Notes, fitAddress(s.Address)...)
 	v.validate(s)
 	if len(v.faults) > 0 {
-		id := t[fieldID] // as people find it in their file
+		id := t[fieldID] // as it appears in the user's file
 		if v.idFrom != nil {
 			id = ""
 		}
@@ -67,7 +67,8 @@ func (v *values) row(line int) (Row, error) {
 	return row, nil
 }
 
-// readPlace finds the point, or notes what is wrong; it is then some valid one, so that no other fault follows.
+// readPlace finds the point or records a fault. After a fault the point is an arbitrary valid one, to avoid further
+// faults.
 func (v *values) readPlace() {
 	if v.point != nil {
 		return
@@ -76,7 +77,7 @@ func (v *values) readPlace() {
 	lat, lng := v.text[fieldLat], v.text[fieldLng]
 	both := v.text[fieldPlace]
 	if lat == lng && strings.ContainsAny(lat, ", ") {
-		both = lat // both were said to be in one column
+		both = lat // both are mapped to the same column
 	}
 	if both != "" {
 		p, detail := readPair(both)
@@ -114,14 +115,14 @@ func (v *values) degrees(f field, a axis) float64 {
 	return n
 }
 
-// seconds reads the time to serve a person; no text is 0.
+// seconds reads the time to serve a person. An empty text is 0.
 func (v *values) seconds() float64 {
 	text := v.text[fieldService]
 	if text == "" || v.faulty(fieldService) {
 		return 0
 	}
 	s := plainNumber(text)
-	if whole, after, ok := strings.Cut(s, ","); ok && len(after) != 3 { // 1,500 could be either
+	if whole, after, ok := strings.Cut(s, ","); ok && len(after) != 3 { // 1,500 could be 1.5 or 1500
 		s = whole + "." + after
 	}
 	n, ok := parseDecimal(s)
@@ -131,7 +132,7 @@ func (v *values) seconds() float64 {
 	return n
 }
 
-// readID writes the id in allowed characters, or makes one. It returns the one given if that is another one.
+// readID converts the id to the allowed characters, or makes one. It returns the original id if it was changed.
 func (v *values) readID(s *shortline.Store) (given string) {
 	if v.idFrom != nil {
 		if s.Name != "" {
@@ -150,7 +151,7 @@ func (v *values) readID(s *shortline.Store) (given string) {
 	return ""
 }
 
-// idTexts are the texts that an id is made of. Where the address is missing, the place stands for it.
+// idTexts returns the texts from which an id is made. The place replaces a missing address.
 func (v *values) idTexts(s *shortline.Store) []string {
 	place := func(n float64) string { return strconv.FormatFloat(n, 'f', 5, 64) }
 	var texts []string
@@ -194,7 +195,7 @@ func (v *values) readHours(row *Row) {
 	}
 }
 
-// addSpecialHours lets the hours of some dates replace the usual ones.
+// addSpecialHours overrides the usual hours on some dates.
 func (v *values) addSpecialHours(row *Row, text string) {
 	special, detail := v.memo.readHours(text)
 	if detail == "" && special != "" {
@@ -216,7 +217,7 @@ func (v *values) readTimezone(row *Row) {
 	row.Store.Timezone = zone
 }
 
-// note says that a text was left out, why, and what follows.
+// note reports that a text was left out, with the reason and the consequence.
 func note(f field, text, why, outcome string) shortline.FieldError {
 	if !strings.Contains(why, cut(text, 40)) {
 		why = fmt.Sprintf("%q: %s", cut(text, 100), why)
@@ -229,11 +230,11 @@ func (v *values) faulty(f field) bool {
 	return slices.ContainsFunc(v.faults, func(e shortline.FieldError) bool { return e.Field == fields[f].path })
 }
 
-// validate adds the domain's faults, except of fields that have one already.
+// validate adds the domain's faults, except for fields that already have one.
 func (v *values) validate(s *shortline.Store) {
 	var invalid *shortline.InvalidError
 	other := *s
-	other.Hours, other.Timezone = "", "" // memo has seen that these are valid
+	other.Hours, other.Timezone = "", "" // memo has validated these
 	if !errors.As(other.Validate(), &invalid) {
 		return
 	}
@@ -271,8 +272,8 @@ func splitTags(s string) []string {
 	return tags
 }
 
-// fitAddress cuts the parts of an address that are too long, for they are for people to read and name nothing, and says
-// so. A store is not worth losing for them.
+// fitAddress cuts the parts of an address that are too long, and returns notes about them. They are only for display
+// and identify nothing, so they are no reason to reject a store.
 func fitAddress(a *shortline.Address) []shortline.FieldError {
 	if a == nil {
 		return nil
@@ -293,7 +294,7 @@ func fitAddress(a *shortline.Address) []shortline.FieldError {
 	return notes
 }
 
-// cut shortens s to at most n bytes, at the end of a character, and shows it with an ellipsis.
+// cut shortens s to at most n bytes, at a character boundary, and marks the cut with an ellipsis.
 func cut(s string, n int) string {
 	const ellipsis = "…"
 	if len(s) <= n {
@@ -306,14 +307,14 @@ func cut(s string, n int) string {
 	return strings.TrimRightFunc(s[:n], unicode.IsSpace) + ellipsis
 }
 
-// windows1252 has the characters that the bytes 0x80 to 0x9f stand for in Windows-1252, a blank for those without one.
+// windows1252 maps the bytes 0x80 to 0x9f to their Windows-1252 characters. Unassigned bytes map to a space.
 var windows1252 = [32]rune{
 	'€', ' ', '‚', 'ƒ', '„', '…', '†', '‡', 'ˆ', '‰', 'Š', '‹', 'Œ', ' ', 'Ž', ' ',
 	' ', '‘', '’', '“', '”', '•', '–', '—', '˜', '™', 'š', '›', 'œ', ' ', 'ž', 'Ÿ',
 }
 
-// cleanText trims s, makes one blank of blanks with a line break or tab among them, and mends the code points U+0080 to
-// U+009F. Other control characters stay, for validation to refuse.
+// cleanText trims s and repairs the code points U+0080 to U+009F. A run of white space with a line break or tab becomes
+// one space. Other control characters are kept, so that validation refuses them.
 func cleanText(s string) string {
 	s = strings.TrimSpace(s)
 	odd := func(r rune) bool { return isBreak(r) || r >= 0x80 && r <= 0x9f }
@@ -347,9 +348,9 @@ func isBreak(r rune) bool {
 
 var utcOffset = regexp.MustCompile(`(?i)^(?:(?:GMT|UTC|Z)([+-]\d[\d:]*)?|([+-]\d[\d:]*))(?:\s+(\S.*))?$`)
 
-// fixTimezone finds the IANA name in s: an offset before a name is dropped ("GMT+09:00 Asia/Seoul"), an offset alone
-// becomes the zone of that offset where it is of whole hours ("GMT+03:00" is Etc/GMT-3, for these names count
-// westward). It does not look whether the zone exists. detail says why there is none.
+// fixTimezone finds the IANA name in s. An offset before a name is dropped ("GMT+09:00 Asia/Seoul"). A bare offset of
+// whole hours becomes a fixed zone: "GMT+03:00" is Etc/GMT-3, because these names count westward. It does not check
+// that the zone exists. On failure, detail gives the reason.
 func fixTimezone(s string) (name, detail string) {
 	m := utcOffset.FindStringSubmatch(s)
 	switch {
@@ -361,7 +362,7 @@ func fixTimezone(s string) (name, detail string) {
 	return fixedZone(s, m[1]+m[2])
 }
 
-// fixedZone is the zone of an offset from UTC such as +3, +03:00, +0300 or +000000; "" is none.
+// fixedZone returns the zone for an offset from UTC such as +3, +03:00, +0300 or +000000. An empty offset means UTC.
 func fixedZone(s, offset string) (name, detail string) {
 	if offset == "" {
 		return "Etc/UTC", ""

@@ -8,12 +8,12 @@ import (
 	"golang.org/x/text/unicode/norm"
 )
 
-// dayColumn is a column that has the hours of some days, or when they open or close.
+// dayColumn is a column with the hours, the opening time or the closing time of some days.
 type dayColumn struct {
 	column int
 	days   []int // Monday is 0
 	part   dayPart
-	shift  int // the first or a further time that they open
+	shift  int // which opening of the day, from 0
 }
 
 type dayPart int
@@ -24,7 +24,8 @@ const (
 	closeTime
 )
 
-// weekNames are the names of the days in one language, Monday first: whole, and short ones that count only together.
+// weekNames are the full and short day names of each language, Monday first. A short name counts only together with
+// others.
 var weekNames = []struct {
 	whole, short string
 }{
@@ -41,7 +42,7 @@ var weekNames = []struct {
 	{"segunda terca quarta quinta sexta sabado domingo", "seg ter qua qui sex sab dom"},
 }
 
-// dayWords may stand beside the name of a day in the name of a column.
+// dayWords are the words that may accompany a day in a column name.
 var dayWords = func() map[string]dayPart {
 	words := map[string]dayPart{}
 	for part, list := range []string{
@@ -63,7 +64,7 @@ var dayWords = func() map[string]dayPart {
 	return words
 }()
 
-// findDays finds the columns of a week in one language. It wants whole names of two days, or short ones of five.
+// findDays finds the day columns in one language. It needs the full names of two days, or the short names of five.
 func findDays(header []string) []dayColumn {
 	words := make([][]string, len(header))
 	for i, h := range header {
@@ -106,7 +107,7 @@ func count(days [7]bool) int {
 	return n
 }
 
-// nameWords splits the name of a column into small words without accents: "Mon_Open1" is mon, open, 1.
+// nameWords splits a column name into lower-case words without accents: "Mon_Open1" is mon, open, 1.
 func nameWords(name string) []string {
 	var words []string
 	var last rune
@@ -130,8 +131,7 @@ func nameWords(name string) []string {
 	return words
 }
 
-// readDays reads the words of a column's name as a day or as the first and last of several, with nothing beside that
-// says something else.
+// readDays reads the words of a column name as one day or a range of days. It fails if any word is unrelated.
 func readDays(words, whole, short []string) (d dayColumn, byWhole, ok bool) {
 	var days []int
 	for _, w := range words {
@@ -162,8 +162,8 @@ func readDays(words, whole, short []string) (d dayColumn, byWhole, ok bool) {
 	return d, byWhole, true
 }
 
-// matchDays takes the hours from the columns of the days, where there is no other column for them or the one named is
-// one of these.
+// matchDays takes the hours from the day columns if there is no hours column, or if the named hours column is one of
+// them.
 func (c *columns) matchDays(header []string, column *[numFields]int) {
 	i := column[fieldHours]
 	if c.leftOut[fieldHours] {
@@ -176,7 +176,7 @@ func (c *columns) matchDays(header []string, column *[numFields]int) {
 	}
 }
 
-// dayLabel names the columns of the days in a mapping.
+// dayLabel names the day columns in a mapping.
 func dayLabel(header []string, days []dayColumn) string {
 	names := make([]string, len(days))
 	for i, d := range days {
@@ -185,7 +185,7 @@ func dayLabel(header []string, days []dayColumn) string {
 	return strings.Join(names, ", ")
 }
 
-// weekTexts puts the texts of the columns together for each day.
+// weekTexts joins the texts of each day's columns.
 func weekTexts(columns []dayColumn, text func(column int) string) (week [7]string) {
 	type shift struct{ open, close string }
 	var shifts [7][9]shift

@@ -14,13 +14,13 @@ import (
 	"unicode/utf8"
 )
 
-// workbook is an Excel workbook. Its sheets are read as a stream; the texts that they share are in memory.
+// workbook is an Excel workbook. Its sheets are read as a stream, and its shared strings are kept in memory.
 type workbook struct {
 	*archive
 	sheets  []sheet
 	formats []cellFormat // by style
 	shared  sharedTexts
-	texts   string // the part with the shared texts, until they are read
+	texts   string // the part with the shared strings, until they are read
 	since   int    // days between 1899-12-30 and day 0
 }
 
@@ -30,7 +30,8 @@ type sheet struct {
 	hidden     bool
 }
 
-// openWorkbook reads everything but the sheets and the shared texts. It returns nil where the archive is no workbook.
+// openWorkbook reads everything except the sheets and the shared strings. It returns nil if the archive is not a
+// workbook.
 func openWorkbook(a *archive) (*workbook, error) {
 	w := &workbook{archive: a}
 	main := "xl/workbook.xml"
@@ -43,7 +44,7 @@ func openWorkbook(a *archive) (*workbook, error) {
 	}
 	r, err := a.open(main)
 	if err != nil || path.Ext(main) != ".xml" || strings.HasPrefix(main, "word/") || strings.HasPrefix(main, "ppt/") {
-		return nil, nil // whoever looks at other archives says what this is
+		return nil, nil // the code for other archives will identify it
 	}
 	defer r.Close()
 	if err := w.list(r, main); err != nil {
@@ -52,10 +53,10 @@ func openWorkbook(a *archive) (*workbook, error) {
 	return w, nil
 }
 
-// relation is another part that a part names.
+// relation is a reference from one part to another.
 type relation struct{ id, kind, target string }
 
-// related reads which other parts the part names.
+// related reads a part's references to other parts.
 func (w *workbook) related(part string) ([]relation, error) {
 	dir, base := path.Split(part)
 	r, err := w.open(dir + "_rels/" + base + ".rels")
@@ -76,7 +77,7 @@ func (w *workbook) related(part string) ([]relation, error) {
 	})
 }
 
-// Bounds of what a workbook may have.
+// Bounds on a workbook's contents.
 const (
 	maxParts       = 10_000
 	maxCellFormats = 1 << 16
@@ -140,7 +141,7 @@ func (w *workbook) list(r io.Reader, part string) error {
 	return nil
 }
 
-// readFormats reads how the cells of each style show their numbers.
+// readFormats reads the number format of each style.
 func (w *workbook) readFormats(part string) error {
 	r, err := w.open(part)
 	if err != nil {
@@ -171,7 +172,7 @@ func (w *workbook) readFormats(part string) error {
 	})
 }
 
-// sharedTexts are texts in one piece of memory.
+// sharedTexts holds the shared strings in one block of memory.
 type sharedTexts struct {
 	text []byte
 	ends []uint32
@@ -229,7 +230,7 @@ func (w *workbook) readShared(maxBytes int) error {
 
 var escaped = regexp.MustCompile(`_x[0-9A-Fa-f]{4}_`)
 
-// unescape puts characters in place of "_x000D_", which is how a workbook writes those that XML cannot have.
+// unescape decodes escapes such as "_x000D_". A workbook uses them for characters that XML does not allow.
 func unescape(s string) string {
 	if !strings.Contains(s, "_x") {
 		return s

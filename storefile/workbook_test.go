@@ -19,7 +19,7 @@ import (
 	"github.com/shortline/shortline"
 )
 
-// saved is a workbook that edit has filled; it begins with the sheet "Sheet1".
+// saved returns a workbook that edit has filled. It starts with the sheet "Sheet1".
 func saved(t testing.TB, edit func(*excelize.File), o ...excelize.Options) []byte {
 	t.Helper()
 	f := excelize.NewFile()
@@ -94,7 +94,7 @@ func TestWorkbookShowsWhatPeopleSee(t *testing.T) {
 	}
 }
 
-// Some programs leave out where a cell stands, and write its text into it.
+// Some programs omit cell references and write strings inline.
 func TestPlainestWorkbook(t *testing.T) {
 	cell := func(text string) string { return `<c t="inlineStr"><is><t>` + text + `</t></is></c>` }
 	rows := "<row>" + cell("id") + cell("name") + cell("lat") + cell("lng") + "</row><row>" + cell("7") +
@@ -388,7 +388,7 @@ func TestCellFormats(t *testing.T) {
 	}
 }
 
-// What unpacks to much more than it is ends at the bound, in little memory.
+// A ZIP bomb is stopped at the bound and uses little memory.
 func TestBombEnds(t *testing.T) {
 	var b bytes.Buffer
 	w := zip.NewWriter(&b)

@@ -14,16 +14,15 @@ import (
 	"github.com/shortline/shortline"
 )
 
-// Writer writes stores into a file that a Reader reads back as the same stores. A CSV is made for spreadsheets: it
-// begins with a byte order mark, which Excel needs to show umlauts, and text that would be taken for a formula is
-// protected.
+// Writer writes stores to a file from which a Reader reads the same stores. A CSV is made for spreadsheets. It begins
+// with a byte order mark, which Excel needs to show umlauts. Text that looks like a formula is protected.
 type Writer struct {
 	buf   *bufio.Writer
 	write func(*shortline.Store) error
 	end   func() error
 }
 
-// NewWriter begins a file in the format. separator stands between the fields of a CSV: "" is a comma.
+// NewWriter begins a file in the given format. separator is for CSV, and "" means a comma.
 func NewWriter(w io.Writer, f Format, separator string) (*Writer, error) {
 	out := &Writer{buf: bufio.NewWriterSize(w, 64<<10)}
 	var err error
@@ -41,14 +40,14 @@ func NewWriter(w io.Writer, f Format, separator string) (*Writer, error) {
 	return out, err
 }
 
-// Write writes a store. Learned and derived values are left out, for nobody gave them.
+// Write writes a store. It omits learned and derived values, because the user did not supply them.
 func (w *Writer) Write(s *shortline.Store) error {
 	given := *s
 	given.Normalize()
 	return w.write(&given)
 }
 
-// Close ends the file. It does not close the writer below.
+// Close ends the file. It does not close the underlying writer.
 func (w *Writer) Close() error {
 	if err := w.end(); err != nil {
 		return err
@@ -60,8 +59,7 @@ const byteOrderMark = "\ufeff"
 
 // written are the columns of a CSV, by their first usual names. The house number is part of the street.
 var written = []string{"id", "name", "brand", "lat", "lng", "street", "city", "state", "postcode",
-	"country", "timezone",
-	"hours", "tags", "phone", "service_s"}
+	"country", "timezone", "hours", "tags", "phone", "service_s"}
 
 func (w *Writer) beginCSV(separator string) error {
 	if _, err := w.buf.WriteString(byteOrderMark); err != nil {
@@ -92,7 +90,7 @@ func (w *Writer) beginCSV(separator string) error {
 
 func decimal(n float64) string { return strconv.FormatFloat(n, 'f', -1, 64) }
 
-// A FeatureCollection has a line for each feature between these.
+// These enclose a FeatureCollection, which has one line per feature.
 const (
 	featuresBegin = `{"type":"FeatureCollection","features":[` + "\n"
 	featuresEnd   = "]}\n"
@@ -114,7 +112,7 @@ func (w *Writer) beginGeoJSON() error {
 	return err
 }
 
-// writtenFeature is a store in GeoJSON. Its properties are flat, as maps show them in a table.
+// writtenFeature is a store in GeoJSON. Its properties are flat, because map programs show them in a table.
 type writtenFeature struct {
 	Type     string `json:"type"`
 	Geometry struct {
@@ -146,7 +144,7 @@ func featureOf(s *shortline.Store) *writtenFeature {
 	return f
 }
 
-// jsonEncoder writes a line for each value and leaves <, > and & as people wrote them.
+// jsonEncoder writes one line per value and does not escape <, > and &.
 type jsonEncoder struct{ *json.Encoder }
 
 func newJSONEncoder(w io.Writer) jsonEncoder {
@@ -160,8 +158,8 @@ func (e jsonEncoder) store(s *shortline.Store) error { return e.Encode(s) }
 // Protect returns text as a cell of a CSV file, so that no spreadsheet takes it for a formula.
 func Protect(text string) string { return protect(text) }
 
-// protect puts an apostrophe before text that a spreadsheet would take for a formula. Text that looks protected already
-// gets one more, so that unprotect gives back every text as it was.
+// protect puts an apostrophe before text that a spreadsheet would take for a formula. Text that already looks protected
+// gets one more, so that unprotect restores every text exactly.
 func protect(s string) string {
 	if formula(strings.TrimLeft(s, "'")) {
 		return "'" + s
@@ -177,11 +175,11 @@ func unprotect(s string) string {
 	return s
 }
 
-// formula tells whether a spreadsheet calculates what is in a cell.
+// formula reports whether a spreadsheet would evaluate the cell.
 func formula(s string) bool { return s != "" && strings.IndexByte("=+-@\t\r", s[0]) >= 0 }
 
-// joinTags is a list of tags as one text, and splitList finds it again: "wifi;parking", or a JSON array where a tag has
-// a character in it that separates tags.
+// joinTags joins tags into one text: "wifi;parking". If a tag contains a separator, the text is a JSON array, which
+// splitList reads.
 func joinTags(tags []string) string {
 	text := strings.Join(tags, ";")
 	separates := func(t string) bool { return strings.ContainsAny(t, ";|,") }
@@ -189,12 +187,11 @@ func joinTags(tags []string) string {
 		return text
 	}
 	var b strings.Builder
-	_ = newJSONEncoder(&b).Encode(tags) // of texts, into memory
+	_ = newJSONEncoder(&b).Encode(tags) // encoding strings into memory cannot fail
 	return strings.TrimSuffix(b.String(), "\n")
 }
 
-// splitList reads a JSON array of texts, as joinTags and map programs write lists into a cell. ok is false for other
-// text.
+// splitList reads a JSON array of strings, as joinTags and map programs write into a cell. ok is false for other text.
 func splitList(s string) (list []string, ok bool) {
 	if !strings.HasPrefix(s, "[") || json.Unmarshal([]byte(s), &list) != nil {
 		return nil, false

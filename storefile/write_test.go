@@ -10,7 +10,7 @@ import (
 	"github.com/shortline/shortline"
 )
 
-// written gives a file of the stores.
+// writeAll returns a file with the stores.
 func writeAll(t *testing.T, f Format, separator string, stores ...shortline.Store) string {
 	t.Helper()
 	var out bytes.Buffer
@@ -45,10 +45,13 @@ func TestWrittenFiles(t *testing.T) {
 b-1,Bäckerei <Kiefer>,'=1+1,47.3769,-8.5,"Rue ""A"", 5",,,,CH,,,wc;wifi,'+41 44 123,
 `},
 		{NDJSON, "",
-			`{"id":"b-1","name":"Bäckerei <Kiefer>","brand":"=1+1","lat":47.3769,"lng":-8.5,"address":{"street":"Rue \"A\", 5","country":"CH"},"tags":["wc","wifi"],"phone":"+41 44 123"}
+			`{"id":"b-1","name":"Bäckerei <Kiefer>","brand":"=1+1","lat":47.3769,"lng":-8.5,` +
+				`"address":{"street":"Rue \"A\", 5","country":"CH"},"tags":["wc","wifi"],"phone":"+41 44 123"}
 `},
 		{GeoJSON, "", `{"type":"FeatureCollection","features":[
-{"type":"Feature","geometry":{"type":"Point","coordinates":[-8.5,47.3769]},"properties":{"id":"b-1","name":"Bäckerei <Kiefer>","brand":"=1+1","street":"Rue \"A\", 5","country":"CH","tags":["wc","wifi"],"phone":"+41 44 123"}}
+{"type":"Feature","geometry":{"type":"Point","coordinates":[-8.5,47.3769]},"properties":{"id":"b-1",` +
+			`"name":"Bäckerei <Kiefer>","brand":"=1+1","street":"Rue \"A\", 5","country":"CH","tags":["wc",` +
+			`"wifi"],"phone":"+41 44 123"}}
 ]}
 `},
 	} {
@@ -74,7 +77,7 @@ func TestProtect(t *testing.T) {
 			t.Errorf("%q is protected as %q, and read as %q", text, got, unprotect(got))
 		}
 	}
-	// What others write with an apostrophe loses it only where it protects.
+	// A leading apostrophe from another program is removed only if it protects the text.
 	for text, want := range map[string]string{"'+49 30 123": "+49 30 123", "'t Hert": "'t Hert", "'": "'"} {
 		if got := unprotect(text); got != want {
 			t.Errorf("%q is read as %q, want %q", text, got, want)
@@ -82,7 +85,7 @@ func TestProtect(t *testing.T) {
 	}
 }
 
-// anyStore makes a valid store of the texts that files have trouble with.
+// anyStore makes a valid store from texts that cause trouble in files.
 func anyStore(r *rand.Rand, id string) shortline.Store {
 	pieces := []string{"=", "+", "-", "@", "'", "\"", ",", ";", "|", "[", "]", "\\", " ", "  ", "1", "07", "1e5", "ß",
 		"東", "\u00a0", "\u200b",
@@ -118,7 +121,7 @@ func anyStore(r *rand.Rand, id string) shortline.Store {
 	return s
 }
 
-// TestWrittenStoresComeBack holds that any store is the same after a file in any format.
+// TestWrittenStoresComeBack checks that any store survives a round trip through every format.
 func TestWrittenStoresComeBack(t *testing.T) {
 	seed := rand.Uint64()
 	r := rand.New(rand.NewPCG(seed, 0))

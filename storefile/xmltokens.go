@@ -9,13 +9,13 @@ import (
 	"strings"
 )
 
-// maxTokenBytes bounds one tag or one text of XML, which encoding/xml takes into memory whole.
+// maxTokenBytes bounds one XML tag or text, because encoding/xml buffers each whole.
 const maxTokenBytes = 4 << 20
 
 // errLongToken says that a tag or text exceeds the bound.
 var errLongToken = fmt.Errorf("a tag or text is larger than %d MiB", maxTokenBytes>>20)
 
-// xmlTokens reads XML token by token in bounded memory. Entities are those of HTML; a document's own are not expanded.
+// xmlTokens reads XML token by token in bounded memory. It expands HTML entities, but not a document's own.
 type xmlTokens struct {
 	dec  *xml.Decoder
 	in   *bufio.Reader
@@ -38,11 +38,11 @@ func (x *xmlTokens) ReadByte() (byte, error) {
 	return x.in.ReadByte()
 }
 
-// Read is there because the decoder wants it, and never called.
+// Read is never called. The decoder's interface requires it.
 func (x *xmlTokens) Read([]byte) (int, error) { return 0, errors.ErrUnsupported }
 
-// next returns a token that is valid until the next call. Names have no name space, and nothing is said of tags that do not
-// match.
+// next returns a token that is valid until the next call. Names have no namespace, and mismatched tags are not
+// reported.
 func (x *xmlTokens) next() (xml.Token, error) {
 	x.left = maxTokenBytes
 	return x.dec.RawToken()
@@ -53,7 +53,7 @@ func (x *xmlTokens) line() int {
 	return line
 }
 
-// attr is the value of an attribute whatever its name space, "" where there is none.
+// attr returns the value of an attribute in any namespace, or "".
 func attr(t *xml.StartElement, name string) string {
 	for i := range t.Attr {
 		if t.Attr[i].Name.Local == name {
@@ -63,8 +63,8 @@ func attr(t *xml.StartElement, name string) string {
 	return ""
 }
 
-// text reads to the end of the element that has just begun and returns the texts of the elements called one of from, or of
-// the element itself where that is nil. Beyond max bytes the rest is left out.
+// text reads to the end of the element that has just begun. It returns the text of the elements named in from, or of
+// the whole element if from is nil. Text beyond max bytes is dropped.
 func (x *xmlTokens) text(max int, from ...string) (string, error) {
 	var out strings.Builder
 	for depth, inside := 1, len(from) == 0; ; {
@@ -74,7 +74,7 @@ func (x *xmlTokens) text(max int, from ...string) (string, error) {
 		}
 		switch t := t.(type) {
 		case xml.StartElement:
-			if t.Name.Local == "rPh" { // how a Japanese text in a workbook is spoken
+			if t.Name.Local == "rPh" { // the phonetic reading of Japanese text in a workbook
 				if err := x.skip(); err != nil {
 					return "", err
 				}
@@ -114,7 +114,7 @@ func (x *xmlTokens) skip() error {
 	return nil
 }
 
-// unexpected is err, but for an end where more must follow.
+// unexpected turns io.EOF into io.ErrUnexpectedEOF.
 func unexpected(err error) error {
 	if errors.Is(err, io.EOF) {
 		return io.ErrUnexpectedEOF
