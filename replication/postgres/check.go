@@ -11,10 +11,10 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
-// oldestServer is the oldest version that has all that is used, as server_version_num.
+// oldestServer is the oldest version with all the features that we use, as server_version_num.
 const oldestServer = 150000
 
-// server is what a server tells of itself.
+// server is what a server reports about itself.
 type server struct {
 	version  int
 	recovery bool
@@ -22,16 +22,16 @@ type server struct {
 }
 
 func ask(ctx context.Context, of side, pool *pgxpool.Pool) (s server, err error) {
-	err = pool.QueryRow(ctx, "SELECT current_setting('server_version_num')::int, pg_is_in_recovery(), "+
-		"current_setting('synchronous_commit')").
-		Scan(&s.version, &s.recovery, &s.sync)
+	err = pool.QueryRow(ctx,
+		"SELECT current_setting('server_version_num')::int, pg_is_in_recovery(), current_setting('synchronous_commit')",
+	).Scan(&s.version, &s.recovery, &s.sync)
 	if err != nil {
 		return s, explain(fmt.Sprintf("ask the %s what it is", of), err)
 	}
 	return s, s.tooOld(of)
 }
 
-// tooOld refuses a server that lacks what is used.
+// tooOld refuses a server older than oldestServer.
 func (s server) tooOld(of side) error {
 	if s.version < oldestServer {
 		return fmt.Errorf("the %s runs PostgreSQL %d: upgrade it to %d or newer",
@@ -40,12 +40,11 @@ func (s server) tooOld(of side) error {
 	return nil
 }
 
-// errEmpty says that somebody has lost a database and made another one.
-var errEmpty = errors.New("the database is empty, and this deployment has had one: its agent copies that of another " +
-	"region once one is there; " +
-	"if none is left, restore a backup")
+// errEmpty means that the deployment's database was lost and replaced by an empty one.
+var errEmpty = errors.New("the database is empty, and this deployment has had one: " +
+	"its agent copies that of another region once one is there; if none is left, restore a backup")
 
-// checkPrimary checks where writes go, and migrates a schema that is missing or older.
+// checkPrimary checks the server for writes, and migrates a missing or older schema.
 func (s *Store) checkPrimary(ctx context.Context) error {
 	var is server
 	var version int64
@@ -88,7 +87,7 @@ func (s *Store) checkPrimary(ctx context.Context) error {
 	return s.settle(ctx)
 }
 
-// judge refuses a server for writes that cannot keep what is promised.
+// judge refuses a server for writes if it cannot keep this package's promises.
 func (s *Store) judge(is server) error {
 	switch {
 	case is.recovery && !s.cfg.Roams:
@@ -102,16 +101,16 @@ func (s *Store) judge(is server) error {
 	return nil
 }
 
-// behindError says that a standby has not got the schema of the primary yet.
+// behindError means that a standby does not have the primary's schema yet.
 type behindError struct{ version int64 }
 
 func (e behindError) Error() string {
 	return fmt.Sprintf("the replica has schema %d, this program knows %d: check that it streams from the primary, "+
-		"that both DSNs name the same database, and that a node at the primary has migrated it", e.version,
-		schemaVersion())
+		"that both DSNs name the same database, and that a node at the primary has migrated it",
+		e.version, schemaVersion())
 }
 
-// checkReplica checks where reads go, and waits until it has the schema, for a standby may be behind.
+// checkReplica checks the server for reads. It waits for the schema, because a standby may lag.
 func (s *Store) checkReplica(ctx context.Context) error {
 	if err := ping(ctx, replica, s.reads); err != nil {
 		return err
@@ -146,7 +145,7 @@ func (s *Store) checkSame(ctx context.Context) error {
 	if s.cfg.Read != s.cfg.Write {
 		s.compareClocks(ctx, replica, s.reads)
 	}
-	if s.fault(primary) != nil { // it cannot be compared with what does not answer
+	if s.fault(primary) != nil { // there is no primary to compare with
 		return nil
 	}
 	var ids [2]string
@@ -165,16 +164,21 @@ func (s *Store) checkSame(ctx context.Context) error {
 // rights lists what each role must be allowed to do, by table.
 var rights = map[side]map[string][]string{
 	primary: {
-		"control": {"SELECT", "UPDATE"}, "epochs": {"SELECT"}, "stores": {"SELECT", "INSERT", "UPDATE"},
-		"queues": {"SELECT", "INSERT", "UPDATE"},
-		"lines":  {"SELECT", "INSERT", "UPDATE"}, "rollups": {"SELECT", "INSERT", "UPDATE"},
-		"keys":    {"SELECT", "INSERT", "UPDATE"},
-		"changes": {"SELECT", "INSERT", "DELETE"}, "idempotency": {"SELECT", "INSERT", "DELETE"},
-		"floors": {"SELECT", "INSERT", "DELETE"},
+		"control":     {"SELECT", "UPDATE"},
+		"epochs":      {"SELECT"},
+		"stores":      {"SELECT", "INSERT", "UPDATE"},
+		"queues":      {"SELECT", "INSERT", "UPDATE"},
+		"lines":       {"SELECT", "INSERT", "UPDATE"},
+		"rollups":     {"SELECT", "INSERT", "UPDATE"},
+		"keys":        {"SELECT", "INSERT", "UPDATE"},
+		"changes":     {"SELECT", "INSERT", "DELETE"},
+		"idempotency": {"SELECT", "INSERT", "DELETE"},
+		"floors":      {"SELECT", "INSERT", "DELETE"},
 	},
-	replica: {"control": {"SELECT"}, "epochs": {"SELECT"}, "stores": {"SELECT"}, "queues": {"SELECT"},
-		"lines": {"SELECT"}, "rollups": {"SELECT"}, "keys": {"SELECT"}, "changes": {"SELECT"},
-		"floors": {"SELECT"}},
+	replica: {
+		"control": {"SELECT"}, "epochs": {"SELECT"}, "stores": {"SELECT"}, "queues": {"SELECT"}, "lines": {"SELECT"},
+		"rollups": {"SELECT"}, "keys": {"SELECT"}, "changes": {"SELECT"}, "floors": {"SELECT"},
+	},
 }
 
 func checkRights(ctx context.Context, of side, pool *pgxpool.Pool) error {

@@ -8,12 +8,12 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
-// maxSkew is how far a clock may be off without a word: updates dated 5 s into the future are refused, and ages are told in
-// whole seconds.
+// maxSkew is the largest clock skew that causes no warning. Updates dated 5 s in the future are refused, and ages are
+// reported in whole seconds.
 const maxSkew = time.Second
 
-// clockSkew is how far this node's clock is ahead of the server's, and how wrong that may be. It takes the quickest of three
-// looks.
+// clockSkew returns how far this node's clock is ahead of the server's, and the margin of error. It uses the fastest of
+// three queries.
 func clockSkew(ctx context.Context, now func() time.Time, pool *pgxpool.Pool) (ahead, give time.Duration, err error) {
 	give = time.Hour
 	for range 3 {
@@ -29,7 +29,7 @@ func clockSkew(ctx context.Context, now func() time.Time, pool *pgxpool.Pool) (a
 	return ahead, give, nil
 }
 
-// skewNote is a line about a clock that is off, or "".
+// skewNote returns a one-line warning about clock skew, or "".
 func skewNote(of side, ahead, give time.Duration) string {
 	word, by := "ahead of", ahead
 	if by < 0 {
@@ -43,7 +43,7 @@ func skewNote(of side, ahead, give time.Duration) string {
 		by.Round(100*time.Millisecond), word, of)
 }
 
-// compareClocks says so if this node's clock and the server's differ. What cannot be asked is no fault here.
+// compareClocks warns if this node's clock differs from the server's. It ignores a failed query.
 func (s *Store) compareClocks(ctx context.Context, of side, pool *pgxpool.Pool) {
 	ahead, give, err := clockSkew(ctx, s.cfg.Now, pool)
 	if err != nil {

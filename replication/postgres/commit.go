@@ -14,15 +14,16 @@ import (
 	"github.com/shortline/shortline/replication"
 )
 
-// attempts bounds how often a commit begins anew that another one was in the way of; nothing was written by then.
+// attempts bounds how often a commit is tried when it conflicts with others. A conflicting attempt writes nothing.
 const attempts = 8
 
-// Commit implements replication.Committer in two round trips: one begins, locks and reads the rows that the writes speak
-// of, one writes what came of them and commits. Where memory has the rows the first is spared. A context that ends before
-// COMMIT is sent leaves nothing; from there on it is not looked at.
+// Commit implements replication.Committer in two round trips. The first begins the transaction, and locks and reads the
+// rows that the writes touch. The second writes the results and commits. The first is skipped if the rows are cached
+// (see memory). If the context ends before COMMIT is sent, nothing is written. After that, the context is ignored.
 //
-// The token is the transaction's number. Whoever has seen this transaction has seen all that it saw, for that was
-// complete before it. Where a result shows what others have written, it is that of the newest change instead.
+// The token holds the transaction's xid. A reader that has seen this transaction has also seen everything it read,
+// because that was committed earlier. If a result shows another transaction's write, the token names the newest change
+// instead.
 func (s *Store) Commit(
 	ctx context.Context, writes []replication.Write,
 ) ([]replication.Result, replication.Token, error) {
@@ -35,7 +36,7 @@ func (s *Store) Commit(
 			}
 		}
 	}
-	// Not under the caller's context: where that ends while COMMIT is under way, the outcome would be unknown for no reason.
+	// Detach from the caller's context. If it ended during COMMIT, the outcome would be needlessly unknown.
 	own, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.cfg.CommitTimeout)
 	defer cancel()
 	for attempt := 1; ; attempt++ {
@@ -67,8 +68,8 @@ func (s *Store) Commit(
 	}
 }
 
-// inTheWay tells whether another transaction kept this one from being committed, which cannot happen a second time with
-// the same one: it made a row first that this one wanted to make.
+// inTheWay reports whether the commit failed in a conflict, such as another transaction inserting the same row first. A
+// retry cannot conflict with that transaction again.
 func inTheWay(err error) bool {
 	if errors.Is(err, replication.ErrOutcomeUnknown) {
 		return false
@@ -77,8 +78,8 @@ func inTheWay(err error) bool {
 	return state == stateUnique || state == stateSerialization || state == stateDeadlock
 }
 
-// once tries to commit. caller is looked at until COMMIT is sent; ctx bounds everything. With recall, rows that memory has for this epoch (0: any) are
-// not read, and the error may be errOutdated.
+// once makes one attempt to commit. It honours caller until COMMIT is sent, and ctx bounds everything. With recall, it
+// uses the cached rows of this epoch (0: any) instead of reading them, and may return errOutdated.
 func (s *Store) once(
 	caller, ctx context.Context, writes []replication.Write, recall bool, epoch uint64,
 ) (_ []replication.Result, _ replication.Token, err error) {
@@ -101,13 +102,14 @@ func (s *Store) once(
 			return nil, replication.Token{}, err
 		}
 	}
-	c.b.Now = s.cfg.Now().UTC().Truncate(time.Millisecond) // after the rows are known, so that times of one store follow its revs
+	// Take the time after the rows are known, so that a store's times follow its revs.
+	c.b.Now = s.cfg.Now().UTC().Truncate(time.Millisecond)
 	for i := range writes {
 		if c.results[i], err = c.b.Apply(&writes[i]); err != nil {
 			return nil, replication.Token{}, fmt.Errorf("write %d: %w", i, err)
 		}
 	}
-	if c.recalled && c.showsOthers() { // what they wrote has to be read
+	if c.recalled && c.showsOthers() { // other transactions' writes must be read
 		return nil, replication.Token{}, errOutdated
 	}
 	if err := caller.Err(); err != nil {
@@ -127,7 +129,7 @@ func (s *Store) once(
 	return c.results, token, nil
 }
 
-// gate tells whether a transaction that read the epoch from the control row may be acknowledged now. The error wraps
+// gate checks whether a transaction may be acknowledged now, given its epoch from the control row. The error wraps
 // replication.ErrNotPrimary.
 func (s *Store) gate(epoch uint64) error {
 	allowed, err := s.cfg.Gate.Check()
@@ -138,7 +140,7 @@ func (s *Store) gate(epoch uint64) error {
 	return err
 }
 
-// commit is the I/O around a batch: one transaction.
+// commit does the I/O for one batch, in one transaction.
 type commit struct {
 	conn    *pgx.Conn
 	b       replication.Plan
@@ -147,11 +149,12 @@ type commit struct {
 	noLog   bool // see plain
 	floor   bool // it writes a floor; see sqlOwnFloor
 
-	since    time.Time // before it began
+	since    time.Time // a time before the transaction began
 	recalled bool      // the rows are from memory
 }
 
-// rollBack ends a transaction that is open, which gives its locks free. A connection on which that does not work is closed, which does so too.
+// rollBack ends an open transaction to release its locks. If that fails, it closes the connection, which also releases
+// them.
 func rollBack(ctx context.Context, conn *pgx.Conn) {
 	if conn.IsClosed() || conn.PgConn().TxStatus() == 'I' {
 		return
@@ -161,7 +164,7 @@ func rollBack(ctx context.Context, conn *pgx.Conn) {
 	}
 }
 
-// stage is how far the second round trip is known to have come.
+// stage is the known progress of the second round trip.
 type stage uint8
 
 const (
@@ -170,8 +173,8 @@ const (
 	committed
 )
 
-// store writes what the batch has changed and commits, in one round trip: the server does not go on to COMMIT where a
-// statement before it failed, and says so. Where the rows are recalled, the transaction begins with it too.
+// store writes what the batch changed and commits, in one round trip. If a statement fails, the server reports it and
+// skips the COMMIT. With recalled rows, the same round trip also begins the transaction.
 func (c *commit) store(ctx context.Context) (replication.Token, error) {
 	var q pgx.Batch
 	queue := c.queueWrites
@@ -204,7 +207,7 @@ func (c *commit) store(ctx context.Context) (replication.Token, error) {
 		at = committed
 		return nil
 	})
-	// Read after the commit, so that the record of the commit lies before it.
+	// Read the WAL position after the commit, so that it lies past the commit record.
 	if c.noLog {
 		token.LSN = math.MaxInt64 // a bound for any position
 	} else {
@@ -215,7 +218,7 @@ func (c *commit) store(ctx context.Context) (replication.Token, error) {
 	delete(warnings, warningKey)
 	err := c.conn.SendBatch(ctx, &q).Close()
 	if err != nil && at == committed {
-		token.LSN, err = math.MaxInt64, nil // the answer has come, only the position has not; this is a bound, too
+		token.LSN, err = math.MaxInt64, nil // only the position is missing, and MaxInt64 is a valid bound
 	}
 	if err != nil {
 		return replication.Token{}, outcome(at, err)
@@ -226,8 +229,8 @@ func (c *commit) store(ctx context.Context) (replication.Token, error) {
 	return token, nil
 }
 
-// showsOthers tells whether a result shows something that this transaction has not written. It may be of a transaction with a
-// greater number, for which this one waited after it had got its own.
+// showsOthers reports whether a result shows another transaction's write. That transaction may have a greater xid, if
+// this one waited for it after getting its own.
 func (c *commit) showsOthers() bool {
 	for i := range c.results {
 		for _, it := range c.results[i].Items {
@@ -244,8 +247,8 @@ func (c *commit) showsOthers() bool {
 	return false
 }
 
-// outcome says what an error of the second round trip means. A server that answers a statement before COMMIT with an error
-// has not come to the COMMIT. Where it did not answer, or COMMIT itself failed, nobody knows.
+// outcome classifies an error of the second round trip. If the server rejected a statement before COMMIT, nothing was
+// committed. If it did not answer, or COMMIT itself failed, the outcome is unknown.
 func outcome(at stage, err error) error {
 	if at == writing && sqlState(err) != "" {
 		return err

@@ -18,24 +18,26 @@ import (
 	"github.com/shortline/shortline/replication"
 )
 
-// Statements of the first round trip. Each sees what was committed before it began, so what follows a lock is up to date.
+// These are the statements of the first round trip. Each sees what was committed before it began, so a read after a
+// lock is up to date.
 //
-// Locks come in one order: the epoch, then rows of queues and keys by id. Rows that are new are not there to be locked: of
-// two transactions that make the same one, the second waits in its INSERT, fails, and begins anew. An INSERT only ever
-// waits for a transaction that has all its other locks, in the order of tables and ids below, so that none waits in a
-// circle. So it is with idempotency rows, which are read after the locks of the stores and written last.
+// Locks are taken in one order: the epoch, then rows of queues and keys by id. A new row cannot be locked. If two
+// transactions insert the same row, the second waits in its INSERT, fails and retries. This cannot deadlock: an INSERT
+// waits only for a transaction that has all its other locks, and inserts follow the order of tables and ids below. The
+// same applies to idempotency rows, which are read after the stores are locked and are written last.
 const (
-	sqlBegin     = "BEGIN ISOLATION LEVEL READ COMMITTED" // and not READ WRITE, which would pass a fence
+	sqlBegin     = "BEGIN ISOLATION LEVEL READ COMMITTED" // not READ WRITE, which would bypass a fence
 	sqlLockEpoch = "SELECT pg_advisory_xact_lock_shared($1)"
 	sqlControl   = "SELECT epoch FROM control WHERE one"
 	sqlLockRows  = `SELECT store, live, service_s, rev, length, observed_at, hour, samples, sum, sumsq, min, max,
 		served, busy_ms FROM queues WHERE store = ANY($1) ORDER BY store FOR UPDATE`
 	sqlStores   = "SELECT id, rev, body FROM stores WHERE id = ANY($1)"
 	sqlLockKeys = "SELECT id, rev, hash, body FROM keys WHERE id = ANY($1) ORDER BY id FOR UPDATE"
-	// Notes are read and written under the lock of their store's row of queues.
+	// The lock on a store's row in queues also guards its notes.
 	sqlNotes   = "SELECT store, body FROM lines WHERE store = ANY($1)"
 	sqlAnswers = `SELECT i.Scope, i.key, i.body_hash, i.answer, i.at, i.expires
-		FROM unnest($1::bytea[], $2::bytea[]) AS u(scope, key) JOIN idempotency i ON i.Scope = u.Scope AND i.key = u.key`
+		FROM unnest($1::bytea[], $2::bytea[]) AS u(scope, key)
+		JOIN idempotency i ON i.Scope = u.Scope AND i.key = u.key`
 )
 
 // Statements of the second round trip.
@@ -44,19 +46,22 @@ const (
 		length = CASE WHEN u.reported THEN u.length END, observed_at = CASE WHEN u.reported THEN u.observed_at END,
 		hour = u.hour, samples = u.samples, sum = u.sum, sumsq = u.sumsq, min = u.min, max = u.max,
 		served = u.served, busy_ms = u.busy_ms FROM ` + unnestQueues + ` WHERE q.store = u.store`
-	sqlInsertQueues = `INSERT INTO queues (store, live, service_s, rev, length, observed_at, hour, samples, sum, sumsq, min, max, served, busy_ms)
+	sqlInsertQueues = `INSERT INTO queues (store, live, service_s, rev, length, observed_at,
+		hour, samples, sum, sumsq, min, max, served, busy_ms)
 		SELECT store, live, service_s, rev, CASE WHEN reported THEN length END, CASE WHEN reported THEN observed_at END,
 		hour, samples, sum, sumsq, min, max, served, busy_ms FROM ` + unnestQueues
-	unnestQueues = `unnest($1::text[], $2::bool[], $3::float8[], $4::int8[], $5::bool[], $6::int4[], $7::timestamptz[], $8::timestamptz[],
+	unnestQueues = `unnest($1::text[], $2::bool[], $3::float8[], $4::int8[], $5::bool[], $6::int4[],
+		$7::timestamptz[], $8::timestamptz[],
 		$9::int8[], $10::int8[], $11::int8[], $12::int8[], $13::int8[], $14::int8[], $15::int8[])
-		AS u(store, live, service_s, rev, reported, length, observed_at, hour, samples, sum, sumsq, min, max, served, busy_ms)`
+		AS u(store, live, service_s, rev, reported, length, observed_at,
+		hour, samples, sum, sumsq, min, max, served, busy_ms)`
 
 	sqlUpdateStores = `UPDATE stores s SET rev = u.rev, deleted = u.deleted, cell = NULLIF(u.cell, 0), body = u.body
 		FROM ` + unnestStores + ` WHERE s.id = u.id`
-	sqlInsertStores = `INSERT INTO stores (id, rev, deleted, cell, body) SELECT id, rev, deleted, NULLIF(cell, ` +
-		`0), body FROM ` + unnestStores
-	unnestStores = "unnest($1::text[], $2::int8[], $3::bool[], $4::int8[], $5::text[]) AS u(id, rev, " +
-		"deleted, cell, body)"
+	sqlInsertStores = `INSERT INTO stores (id, rev, deleted, cell, body) ` +
+		`SELECT id, rev, deleted, NULLIF(cell, 0), body FROM ` + unnestStores
+	unnestStores = "unnest($1::text[], $2::int8[], $3::bool[], $4::int8[], $5::text[]) " +
+		"AS u(id, rev, deleted, cell, body)"
 
 	sqlRollups = `INSERT INTO rollups AS r (store, hour, samples, sum, sumsq, min, max)
 		SELECT * FROM unnest($1::text[], $2::timestamptz[], $3::int8[], $4::int8[], $5::int8[], $6::int8[], $7::int8[])
@@ -65,25 +70,27 @@ const (
 
 	sqlUpdateKeys = `UPDATE keys k SET rev = u.rev, body = u.body
 		FROM unnest($1::text[], $2::int8[], $3::bytea[], $4::text[]) AS u(id, rev, hash, body) WHERE k.ID = u.id`
-	sqlInsertKeys = "INSERT INTO keys (id, rev, hash, body) SELECT * FROM unnest($1::text[], $2::int8[], " +
-		"$3::bytea[], $4::text[])"
+	sqlInsertKeys = "INSERT INTO keys (id, rev, hash, body) " +
+		"SELECT * FROM unnest($1::text[], $2::int8[], $3::bytea[], $4::text[])"
 
-	sqlDropAnswers = "DELETE FROM idempotency i USING unnest($1::bytea[], $2::bytea[]) AS u(scope, " +
-		"key) WHERE i.Scope = u.Scope AND i.key = u.key"
+	sqlDropAnswers = "DELETE FROM idempotency i USING unnest($1::bytea[], $2::bytea[]) AS u(scope, key) " +
+		"WHERE i.Scope = u.Scope AND i.key = u.key"
 	sqlAddAnswers = `INSERT INTO idempotency (scope, key, body_hash, answer, at, expires)
-		SELECT scope, key, body_hash, answer, $5, expires FROM unnest($1::bytea[], $2::bytea[], $3::bytea[], $4::text[], $6::timestamptz[])
+		SELECT scope, key, body_hash, answer, $5, expires
+		FROM unnest($1::bytea[], $2::bytea[], $3::bytea[], $4::text[], $6::timestamptz[])
 		AS u(scope, key, body_hash, answer, expires)`
 
 	sqlChanges = `INSERT INTO changes (` + changeColumns + `) SELECT ` + changeValues + ` FROM unnest(` +
 		changeArrays + `)
 		WITH ORDINALITY AS u(kind, rev, subject, length, observed_at, queue_rev, hash, body, learned_s, n)`
 	changeColumns = "id, epoch, committed_at, kind, rev, subject, length, observed_at, queue_rev, hash, body, learned_s"
-	changeValues  = `n, $1, $2, kind, rev, subject, CASE kind WHEN 3 THEN length END, CASE kind WHEN 3 THEN observed_at END,
+	changeValues  = `n, $1, $2, kind, rev, subject,
+		CASE kind WHEN 3 THEN length END, CASE kind WHEN 3 THEN observed_at END,
 		NULLIF(queue_rev, 0), NULLIF(hash, ''), NULLIF(body, ''), NULLIF(learned_s, 0)`
 	changeArrays = "$3::int2[], $4::int8[], $5::text[], $6::int4[], $7::timestamptz[], $8::int8[], $9::bytea[], " +
 		"$10::text[], $11::float8[]"
 
-	// Transactions without notes do without these.
+	// Only transactions with notes use these two.
 	sqlNotedChanges = `INSERT INTO changes (` + changeColumns + `, notes) SELECT ` + changeValues +
 		`, NULLIF(notes, '') FROM unnest(` + changeArrays + `, $12::text[])
 		WITH ORDINALITY AS u(kind, rev, subject, length, observed_at, queue_rev, hash, body, learned_s, notes, n)`
@@ -91,15 +98,15 @@ const (
 		ON CONFLICT (store) DO UPDATE SET body = excluded.body`
 
 	sqlPosition = "SELECT pg_current_xact_id()::text::int8"
-	// For results that show what others have written: the newest change that can be seen now, which may be this transaction's own, is
-	// at least as new as what the locked rows show. And it has a row, by which it is found after a failover.
+	// sqlNewest is for results that show other transactions' writes. The newest visible change, which may be our own,
+	// is at least as new as the locked rows. It also has a change row, so it can be found after a failover.
 	sqlNewest = `SELECT coalesce((SELECT xid::text::int8 FROM changes c ORDER BY c.xid DESC, c.id DESC LIMIT 1),
 		pg_snapshot_xmax(pg_current_snapshot())::text::int8 - 1)`
 	sqlCommit    = "COMMIT"
 	sqlInsertLSN = "SELECT (pg_current_wal_insert_lsn() - '0/0')::int8"
 )
 
-// plan begins a plan with the rows of stores that are known.
+// plan starts a plan with the given stores.
 func (c *commit) plan(stores map[shortline.StoreID]*replication.PlanStore) {
 	c.b = replication.Plan{
 		Rollups: map[replication.RollupID]*replication.Sums{}, Stores: stores,
@@ -107,14 +114,14 @@ func (c *commit) plan(stores map[shortline.StoreID]*replication.PlanStore) {
 	}
 }
 
-// storesByID are the stores of the plan in the order of locks.
+// storesByID returns the plan's stores in lock order.
 func (c *commit) storesByID() []*replication.PlanStore {
 	return slices.SortedFunc(maps.Values(c.b.Stores), func(r, o *replication.PlanStore) int {
 		return cmp.Compare(r.ID, o.ID)
 	})
 }
 
-// load begins the transaction, locks every row that is wanted and reads them.
+// load begins the transaction, then locks and reads the wanted rows.
 func (c *commit) load(ctx context.Context, w *wanted) error {
 	c.plan(map[shortline.StoreID]*replication.PlanStore{})
 	var q pgx.Batch
@@ -146,9 +153,9 @@ func (c *commit) load(ctx context.Context, w *wanted) error {
 	return c.conn.SendBatch(ctx, &q).Close()
 }
 
-// wanted are the rows that some writes speak of.
+// wanted lists the rows that some writes touch.
 type wanted struct {
-	stores, bodies, notes map[shortline.StoreID]bool // bodies, notes: those of which stores and lines have to be read, too
+	stores, bodies, notes map[shortline.StoreID]bool // bodies, notes: also read the tables stores and lines
 	keys                  map[shortline.KeyID]bool
 	answers               map[replication.AnswerID]bool
 }
@@ -205,9 +212,8 @@ func (c *commit) scanQueues(rows pgx.Rows) error {
 	for rows.Next() {
 		r := &replication.PlanStore{Stored: true}
 		n := &r.Newest
-		err := rows.Scan((*string)(&r.ID), &r.Live, &r.ServiceS, &r.Queue.Rev, &length, &at, &hour, &n.Samples, &n.Sum,
-			&n.SumSq, &n.Min, &n.Max,
-			&r.Flow.Served, &r.Flow.BusyMS)
+		err := rows.Scan((*string)(&r.ID), &r.Live, &r.ServiceS, &r.Queue.Rev, &length, &at, &hour,
+			&n.Samples, &n.Sum, &n.SumSq, &n.Min, &n.Max, &r.Flow.Served, &r.Flow.BusyMS)
 		if err != nil {
 			return fmt.Errorf("queues: %w", err)
 		}
@@ -229,7 +235,7 @@ func (c *commit) scanStores(rows pgx.Rows) error {
 		if err := rows.Scan(&id, &rev, &body); err != nil {
 			return fmt.Errorf("stores: %w", err)
 		}
-		// One that was made since the rows were locked is not there for us: to make it fails, and that begins anew.
+		// Ignore a store that was created after we locked the rows. Our INSERT of it would fail, and we would retry.
 		if r := c.b.Stores[shortline.StoreID(id)]; r != nil {
 			r.Rev, r.Body = rev, body
 		}
@@ -286,7 +292,7 @@ func (c *commit) scanAnswers(rows pgx.Rows) error {
 	return rows.Err()
 }
 
-// queueWrites queues the statements for what has changed, in the order of locks, none for what has not.
+// queueWrites queues the statements for the changed rows only, in lock order.
 func (c *commit) queueWrites(q *pgx.Batch) error {
 	stores := c.storesByID()
 	for _, stored := range []bool{true, false} {
@@ -339,7 +345,7 @@ func queueNotes(q *pgx.Batch, stores []*replication.PlanStore) error {
 // docs/design/search.md says why it stays.
 const cellRes = 7
 
-// cellOf is the cell of a store that was put; 0 of one that was deleted.
+// cellOf returns the cell of a store that was put, or 0 for a deleted one.
 func cellOf(r *replication.PlanStore) geo.Cell {
 	if !r.Live {
 		return 0
@@ -347,7 +353,7 @@ func cellOf(r *replication.PlanStore) geo.Cell {
 	return geo.CellAt(r.Point, cellRes)
 }
 
-// choose returns the statement for rows that are there, or the one for rows that are new.
+// choose returns update for existing rows, and insert for new ones.
 func choose(stored bool, update, insert string) string {
 	if stored {
 		return update
@@ -377,8 +383,8 @@ func (c *queueColumns) add(r *replication.PlanStore) {
 
 func (c *queueColumns) queue(q *pgx.Batch, stored bool) {
 	if len(c.ids) > 0 {
-		q.Queue(choose(stored, sqlUpdateQueues, sqlInsertQueues), c.ids, c.live, c.serviceS, c.revs, c.reported,
-			c.lengths, c.at, c.hours,
+		q.Queue(choose(stored, sqlUpdateQueues, sqlInsertQueues),
+			c.ids, c.live, c.serviceS, c.revs, c.reported, c.lengths, c.at, c.hours,
 			c.samples, c.sums, c.sumsq, c.min, c.max, c.served, c.busy)
 	}
 }
@@ -421,8 +427,8 @@ func (c *commit) queueKeys(q *pgx.Batch) {
 		var hashes [][]byte
 		for _, id := range slices.Sorted(maps.Keys(c.b.Keys)) {
 			if k := c.b.Keys[id]; k.Dirty && k.Stored == stored {
-				ids, revs, hashes, bodies = append(ids, string(id)), append(revs, int64(k.Rev)), append(hashes, k.Hash),
-					append(bodies, k.Body)
+				ids, revs, hashes, bodies =
+					append(ids, string(id)), append(revs, int64(k.Rev)), append(hashes, k.Hash), append(bodies, k.Body)
 			}
 		}
 		if len(ids) > 0 {
@@ -431,8 +437,8 @@ func (c *commit) queueKeys(q *pgx.Batch) {
 	}
 }
 
-// queueAnswers adds the answers to be kept. Where another transaction has added the key meanwhile, that fails, and the next
-// attempt finds its answer.
+// queueAnswers inserts the new idempotency rows. If another transaction has added a key meanwhile, the INSERT fails and
+// the next attempt finds that answer.
 func (c *commit) queueAnswers(q *pgx.Batch) error {
 	var scopes, keys, hashes, oldScopes, oldKeys [][]byte
 	var answers []string
@@ -469,14 +475,14 @@ func (c *commit) queueChanges(q *pgx.Batch) error {
 	if n == 0 {
 		return nil
 	}
-	var notes []string // nil: none of them has any
+	var notes []string // nil if no change has notes
 	kinds, lengths, revs, queueRevs := make([]int16, n), make([]int32, n), make([]int64, n), make([]int64, n)
-	subjects, bodies, hashes, at, learned := make([]string, n), make([]string, n), make([][]byte, n),
-		make([]time.Time, n), make([]float64, n)
+	subjects, bodies, hashes, at, learned :=
+		make([]string, n), make([]string, n), make([][]byte, n), make([]time.Time, n), make([]float64, n)
 	for i := range c.b.Changes {
 		ch := &c.b.Changes[i]
-		kinds[i], revs[i], subjects[i], bodies[i], hashes[i] = int16(ch.Kind), int64(ch.Rev), ch.Subject,
-			ch.Body, ch.Hash
+		kinds[i], revs[i], subjects[i], bodies[i], hashes[i] =
+			int16(ch.Kind), int64(ch.Rev), ch.Subject, ch.Body, ch.Hash
 		lengths[i], at[i], queueRevs[i] = int32(ch.Queue.Length), ch.Queue.UpdatedAt, int64(ch.QueueRev)
 		learned[i] = ch.Queue.LearnedS
 		if ch.Notes == nil {

@@ -13,33 +13,34 @@ import (
 	"github.com/shortline/shortline/replication"
 )
 
-// ErrEpochPast says that the database is in a later epoch than the one that was to begin.
+// ErrEpochPast means that the database is already in a later epoch than the requested one.
 var ErrEpochPast = errors.New("the database is in a later epoch")
 
-// Epoch is one that begins.
+// Epoch describes a new epoch.
 type Epoch struct {
 	Number uint64
-	// Fork is the log position up to which the history of the epoch before belongs to this one: where the server was
-	// promoted. replication.NoFork where all of it does.
+	// Fork is the WAL position at which the server was promoted. This epoch keeps the previous epoch's history up to
+	// there. It is replication.NoFork if the epoch keeps everything.
 	Fork uint64
-	// At dates it (now).
+	// At is when the epoch begins (default now).
 	At time.Time
 }
 
-// EpochAt is an epoch whose history left that of the one before at a log position; 0: it did not.
+// EpochAt returns an epoch that forked at the given WAL position. A fork of 0 means no fork.
 func EpochAt(number, fork uint64) Epoch {
 	fork = cmp.Or(fork, replication.NoFork)
 	return Epoch{Number: number, Fork: fork}
 }
 
-// BeginEpoch makes e the epoch of the database of the DSN, which must be a primary, with a change row of its own. It waits for
-// every write transaction that began before; those that begin later are of the new epoch. It needs the rights of
-// shortline_writer. The token is that of the epoch's first change; an epoch that has begun already is not begun again, and
-// its token comes back. The error wraps ErrEpochPast where a later one has.
+// BeginEpoch makes e the database's epoch and writes a change row for it. The DSN must point to a primary and have the
+// rights of shortline_writer. BeginEpoch waits for all earlier write transactions. Later ones belong to the new epoch.
 //
-// It does not wait for a standby, because the new primary may have none yet: the first acknowledged write of the epoch comes
-// after it in the log, so a standby that has that has this. The database must take writes; a fence that was left by a
-// switchover (default_transaction_read_only) does not stop it.
+// It returns the token of the epoch's first change. If e has already begun, it only returns that token. If a later
+// epoch has begun, the error wraps ErrEpochPast.
+//
+// It does not wait for a standby, because the new primary may have none yet. This is safe: the epoch's first
+// acknowledged write comes later in the WAL, so a standby that has that write also has the epoch. The database must
+// accept writes, but a fence left by a switchover (default_transaction_read_only) does not stop BeginEpoch.
 func BeginEpoch(ctx context.Context, dsn string, e Epoch) (replication.Token, error) {
 	pc, err := parse(primary, dsn, Config{}.withDefaults())
 	if err != nil {
@@ -54,7 +55,8 @@ func BeginEpoch(ctx context.Context, dsn string, e Epoch) (replication.Token, er
 	return e.begin(ctx, conn)
 }
 
-// BeginEpochOver is BeginEpoch of EpochAt over a connection that there is, in pgx.QueryExecModeExec: the schema is named on the way.
+// BeginEpochOver is BeginEpoch for EpochAt(epoch, fork) on an existing connection. The connection must use
+// pgx.QueryExecModeExec, because the search path is set in the same batch as the statements that need it.
 func BeginEpochOver(ctx context.Context, conn *pgx.Conn, epoch, fork uint64) error {
 	_, err := EpochAt(epoch, fork).begin(ctx, conn)
 	return err
@@ -72,7 +74,8 @@ func (e Epoch) begin(ctx context.Context, conn *pgx.Conn) (token replication.Tok
 	return token, nil
 }
 
-// write takes two round trips: every write waits for it. A transaction is left open where it wrote nothing.
+// write uses only two round trips, because every write waits for it. If it writes nothing, it leaves the transaction
+// open.
 func (e *Epoch) write(ctx context.Context, conn *pgx.Conn) (token replication.Token, err error) {
 	var now uint64
 	var q pgx.Batch
@@ -96,7 +99,7 @@ func (e *Epoch) write(ctx context.Context, conn *pgx.Conn) (token replication.To
 			conn.QueryRow(ctx, "SELECT xid::text::int8, ("+sqlInsertLSN+") FROM epochs WHERE epoch = $1", int64(now)).
 				Scan(&token.XID, &token.LSN)
 	}
-	var fork any // a bigint has no room for NoFork
+	var fork any // NoFork does not fit in a bigint
 	if e.Fork != replication.NoFork {
 		fork = int64(e.Fork)
 	}
@@ -104,11 +107,10 @@ func (e *Epoch) write(ctx context.Context, conn *pgx.Conn) (token replication.To
 	q.Queue("INSERT INTO epochs (epoch, fork, began_at) VALUES ($1, '0/0'::pg_lsn + $2::int8::numeric, $3)",
 		int64(e.Number), fork, e.At)
 	q.Queue("UPDATE control SET epoch = $1", int64(e.Number))
-	q.Queue(`INSERT INTO changes (id, epoch, committed_at, kind, rev, subject) VALUES (1, $1::int8, $2, $3, $1::int8, `+
-		`'') RETURNING xid::text::int8`,
-		int64(e.Number), e.At, int16(shortline.EpochBegun)).QueryRow(func(row pgx.Row) error {
-		return row.Scan(&token.XID)
-	})
+	q.Queue(`INSERT INTO changes (id, epoch, committed_at, kind, rev, subject) `+
+		`VALUES (1, $1::int8, $2, $3, $1::int8, '') RETURNING xid::text::int8`,
+		int64(e.Number), e.At, int16(shortline.EpochBegun),
+	).QueryRow(func(row pgx.Row) error { return row.Scan(&token.XID) })
 	q.Queue(sqlCommit)
 	q.Queue(sqlInsertLSN).QueryRow(func(row pgx.Row) error { return row.Scan(&token.LSN) })
 	return token, conn.SendBatch(ctx, &q).Close()

@@ -16,13 +16,13 @@ import (
 
 type connConfig = pgx.ConnConfig
 
-// SQLSTATEs that are looked at.
+// These are the SQLSTATEs that this package handles.
 const (
 	stateSerialization = "40001"
 	stateDeadlock      = "40P01"
 	stateUnique        = "23505"
 	stateLockTimeout   = "55P03"
-	stateNotNumber     = "22P02" // a text that is no number: how sqlRecalled fails
+	stateNotNumber     = "22P02" // invalid text for a number; sqlRecalled fails this way
 )
 
 func sqlState(err error) string {
@@ -33,20 +33,18 @@ func sqlState(err error) string {
 	return ""
 }
 
-// unavailable tells whether an error by which nothing was written is of the server, or of the way to it, and not of the write:
-// later, or at another server, the same write may well succeed.
+// unavailable reports whether nothing was written, and the server or the network is at fault rather than the write. The
+// same write may then succeed later or on another server.
 func unavailable(err error) bool {
 	switch state := sqlState(err); {
 	case errors.Is(err, replication.ErrOutcomeUnknown), errors.Is(err, replication.ErrClosed),
-		errors.Is(err, context.Canceled),
-		errors.Is(err, replication.ErrNotPrimary), errors.Is(err, errNoControl):
+		errors.Is(err, context.Canceled), errors.Is(err, replication.ErrNotPrimary), errors.Is(err, errNoControl):
 		return false
 	case errors.As(err, new(*pgconn.ConnectError)):
 		return true
 	case state == "": // the connection broke, or time ran out
 		return errors.Is(err, context.DeadlineExceeded) || errors.Is(err, io.EOF) ||
-			errors.Is(err, io.ErrUnexpectedEOF) ||
-			errors.As(err, new(net.Error)) || pgconn.SafeToRetry(err)
+			errors.Is(err, io.ErrUnexpectedEOF) || errors.As(err, new(net.Error)) || pgconn.SafeToRetry(err)
 	default:
 		return state == "25006" || // a standby, or fenced
 			state == stateLockTimeout || state == "57014" || // waited too long for a lock
@@ -55,7 +53,7 @@ func unavailable(err error) bool {
 	}
 }
 
-// explain says what was being done and, where the error has a remedy, which one it is, in one line.
+// explain adds the operation to err, and the remedy if there is one. The result is one line.
 func explain(doing string, err error) error {
 	if errors.Is(err, context.Canceled) {
 		return fmt.Errorf("%s: %w", doing, err)
@@ -72,7 +70,7 @@ type oneLine struct{ err error }
 func (e oneLine) Error() string { return strings.Join(strings.Fields(e.err.Error()), " ") }
 func (e oneLine) Unwrap() error { return e.err }
 
-// remedy returns what an operator can do about an error of the server or of the way to it, or "".
+// remedy returns what an operator can do about a server or network error, or "".
 func remedy(err error) string {
 	var netErr net.Error
 	switch state := sqlState(err); {

@@ -14,8 +14,8 @@ import (
 // ErrNotEmpty says that a database has stores or keys already.
 var ErrNotEmpty = errors.New("the database has stores or keys already: name an empty one")
 
-// Fill writes what another store had, in one transaction: all of it or nothing. read hands over plans of rows that are new. No node may use the
-// database yet, for the feed does not tell of these rows.
+// Fill imports another database's contents atomically, in one transaction. read supplies plans of new rows. No node may
+// use the database yet, because these rows do not appear in the feed.
 func (s *Store) Fill(ctx context.Context, read func(add func(*replication.Plan) error) error) error {
 	const doing = "fill the database"
 	if err := s.ready(ctx, primary, doing); err != nil {
@@ -41,11 +41,11 @@ func (s *Store) Fill(ctx context.Context, read func(add func(*replication.Plan) 
 			}
 			var scopes, keys [][]byte
 			var at []time.Time
-			for id, a := range p.Answers { // which are of different times here
+			for id, a := range p.Answers { // unlike in a commit, each answer has its own time
 				scopes, keys, at = append(scopes, []byte(id.Scope)), append(keys, []byte(id.Key)), append(at, a.At)
 			}
-			q.Queue(
-				`UPDATE idempotency i SET at = u.at FROM unnest($1::bytea[], $2::bytea[], $3::timestamptz[]) AS u(scope, key, at)
+			q.Queue(`UPDATE idempotency i SET at = u.at
+				FROM unnest($1::bytea[], $2::bytea[], $3::timestamptz[]) AS u(scope, key, at)
 				WHERE i.scope = u.scope AND i.key = u.key`, scopes, keys, at)
 			if err := tx.SendBatch(ctx, q).Close(); err != nil {
 				return fmt.Errorf("%d stores: %w", len(p.Stores), err)

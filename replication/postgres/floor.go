@@ -9,23 +9,28 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// The feed ends below the oldest transaction that is open, and the server counts those of all its databases: a nightly import elsewhere would hold
-// up every line. So while one stays open, nodes at the primary write down a floor: a number below which every transaction that writes changes has
-// ended.
+// The feed ends below the oldest open transaction, and the server counts the transactions of all its databases. A
+// nightly import in another database would therefore stall every line. So while a transaction stays open, nodes at the
+// primary write a floor: an xid below which every writer of changes has ended.
 //
-// Each of these takes the epoch's lock (shared, or alone) before it gets its number, and the server gives the lock free after the transaction has
-// ended for all. Who looks for the floor takes a snapshot first. Whatever transaction of ours has a number below its xmax had that by then, and so
-// the lock before: it is among those that hold the lock now, with its number, or it has ended. The least of xmax and of these numbers is the floor.
+// A floor is correct for these reasons:
 //
-// The row that says so comes after all that it speaks of in the log, so a standby that shows the row shows that, too. What is true once stays true:
-// a promoted standby goes on above all numbers that its log has.
+//  1. Every writer of changes takes the epoch lock (shared or exclusive) before it gets its xid.
+//  2. The server releases that lock only after all sessions see the transaction as ended.
+//  3. A node that computes a floor takes a snapshot first, and then lists the holders of the lock.
+//  4. A writer with an xid below the snapshot's xmax had that xid by then, so it had taken the lock. Now it is either
+//     in the list, with its xid, or it has ended.
+//  5. So the minimum of xmax and the listed xids is a floor.
 //
-// A floor in a transaction of its own costs each write a second trip to the standbys. Two rules make that rare:
+// In the WAL, a floor's row comes after all the commits that it covers. So a standby that shows the row also shows
+// those commits. A floor stays valid after a failover, because a promoted standby continues above all xids in its WAL.
 //
-//   - A commit with number n writes the floor n+1 itself, if no holder of the lock has a smaller number. It looks after
-//     it got n, so the argument above holds. Whoever sees the row also sees that n has ended.
-//   - The horizon steps up from the floor over consecutive numbers whose changes are visible, since those have ended.
-//     This covers commits that overlap.
+// A floor in its own transaction costs each write a second trip to the standbys. Two rules make that rare:
+//
+//   - A commit with xid n writes the floor n+1 itself, if no holder of the lock has a smaller xid. It checks after it
+//     got n, so the argument above holds. A reader that sees the row also sees that n has ended.
+//   - The horizon steps up from the floor over consecutive xids whose changes are visible, since those have ended. This
+//     covers commits that overlap.
 const (
 	sqlNewestFloor = "(SELECT below FROM floors ORDER BY below DESC LIMIT 1)"
 
@@ -36,13 +41,16 @@ const (
 			WHERE step > 32 OR (SELECT id FROM changes WHERE xid = n::text::xid8 LIMIT 1) IS NULL ORDER BY step LIMIT 1)
 		FROM ` + sqlNewestFloor + ` AS f WHERE below > ` + sqlXMin + `), ` + sqlXMin + `) END`
 
-	// isWriter is for a session a that writes for Shortline: it holds the lock $1 in this database, or waits for it.
-	isWriter = `a.pid IN (SELECT l.pid FROM pg_locks l WHERE l.locktype = 'advisory' AND l.objsubid = 1 AND l.classid = ($1::int8 >> 32)::oid
-			AND l.objid = ($1::int8 & 4294967295)::oid AND l.database = (SELECT oid FROM pg_database WHERE datname = current_database()))`
+	// isWriter is true if the session a writes for Shortline: it holds or awaits the lock $1 in this database.
+	isWriter = `a.pid IN (SELECT l.pid FROM pg_locks l WHERE l.locktype = 'advisory' AND l.objsubid = 1
+			AND l.classid = ($1::int8 >> 32)::oid AND l.objid = ($1::int8 & 4294967295)::oid
+			AND l.database = (SELECT oid FROM pg_database WHERE datname = current_database()))`
 
-	// sqlFloor writes nothing where that would not move the horizon. The numbers of sessions have 32 bits, and lie around xmax.
+	// sqlFloor writes a floor only if that moves the horizon. A session's xid has only 32 bits, so it is widened to the
+	// value nearest to xmax.
 	sqlFloor = `INSERT INTO floors (below)
-		SELECT floor FROM (SELECT least(xmax, (SELECT min(xmax - (xmax - a.backend_xid::text::int8 + 6442450944) % 4294967296 + 2147483648)
+		SELECT floor FROM (SELECT least(xmax,
+			(SELECT min(xmax - (xmax - a.backend_xid::text::int8 + 6442450944) % 4294967296 + 2147483648)
 			FROM pg_stat_activity a WHERE ` + isWriter + `))::text::xid8 AS floor, horizon
 			FROM (SELECT ` + sqlXMax + `::text::int8 AS xmax, ` + sqlHorizon + ` AS horizon) AS h) AS f
 		WHERE floor > horizon ON CONFLICT DO NOTHING`
@@ -54,25 +62,27 @@ const (
 )
 
 const (
-	// floorAfter is how long the same transaction has to be the oldest one before a floor is looked for: most that hold the feed are ours, or short.
+	// floorAfter is how long one transaction must stay the oldest before a node tries a floor. Most transactions that
+	// block the feed are our own, or short.
 	floorAfter = 10 * time.Millisecond
-	// floorEvery is how long the horizon may stand still while nothing waits behind it: memory is as old as that.
+	// floorEvery is how long the horizon may stand still while no change waits behind it. Memory ages by that much.
 	floorEvery = 250 * time.Millisecond
 )
 
-// floor decides when to look for one.
+// floor decides when to try to write a floor.
 type floor struct {
 	mu      sync.Mutex
-	oldest  uint64    // guarded by mu, as is what follows: the transaction that has been the oldest
-	since   time.Time // since when
+	oldest  uint64    // the oldest open transaction; mu guards this and the fields below
+	since   time.Time // when it became the oldest
 	horizon uint64
-	moved   time.Time // when the horizon did
-	foreign bool      // a floor has helped since then, so the oldest is none of ours
-	next    time.Time // not before
+	moved   time.Time // when the horizon last moved
+	foreign bool      // a floor has helped, so the oldest transaction is not ours
+	next    time.Time // the earliest time for the next attempt
 	pause   time.Duration
 }
 
-// due is told what was read from a server, and tells whether to look for a floor now. urgent says that somebody waits for all that is there.
+// due takes a server's head and reports whether to try a floor now. urgent means that a caller is waiting for
+// everything committed so far.
 func (f *floor) due(row *headRow, urgent bool, now time.Time) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -88,7 +98,7 @@ func (f *floor) due(row *headRow, urgent bool, now time.Time) bool {
 	return urgent || row.waiting || now.Sub(f.moved) >= floorEvery
 }
 
-// looked is told whether a floor was written. Where none was, what is open is probably ours, and ends.
+// looked records whether a floor was written. If not, the open transaction is probably ours and will end soon.
 func (f *floor) looked(written bool, now time.Time) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -99,24 +109,24 @@ func (f *floor) looked(written bool, now time.Time) {
 	}
 }
 
-// floors keeps the two servers of a node apart: a standby's transactions are those of another moment.
+// floors tracks a node's two servers separately, because a standby shows the transactions of another moment.
 type floors struct {
 	primary, standby floor
 	committed        atomic.Uint64 // the transaction that this node committed last
 	inUse            atomic.Bool   // the horizon of the last page stood on a floor, so commits write their own
 	oldest           atomic.Uint64 // the oldest open transaction of the last page
-	stuck            atomic.Bool   // it was that of the page before, too, so polls look at floors
+	stuck            atomic.Bool   // the previous page had the same oldest, so polls use floors
 }
 
-// polled is told the head of each page.
+// polled is called with the head of each page.
 func (f *floors) polled(row *headRow) {
 	same, onFloor := f.oldest.Swap(row.oldest) == row.oldest, row.Horizon > row.oldest
 	f.inUse.Store(onFloor)
 	f.stuck.Store(onFloor || same && row.oldest < row.XMax)
 }
 
-// due returns the floor that is to be looked for now, or nil. A node that reads from a standby cares for its own commits
-// only. Others may be far from the primary.
+// due returns the floor that is due for an attempt, or nil. A node that reads from a standby writes floors only for its
+// own commits. Other nodes may be far from the primary.
 func (f *floors) due(row *headRow, urgent bool, now time.Time) *floor {
 	switch {
 	case !row.follows && f.primary.due(row, urgent, now):
@@ -127,7 +137,8 @@ func (f *floors) due(row *headRow, urgent bool, now time.Time) *floor {
 	return nil
 }
 
-// raise writes a floor if it is time to and there is one that helps. What goes wrong is no fault: the feed goes on when the transaction ends.
+// raise writes a floor if one is due and would move the horizon. Errors are harmless, because the feed continues when
+// the open transaction ends.
 func (s *Store) raise(ctx context.Context, row *headRow, urgent bool) (written bool) {
 	floor := s.floors.due(row, urgent, time.Now())
 	if floor == nil || s.fault(primary) != nil {
@@ -145,7 +156,8 @@ func (s *Store) raise(ctx context.Context, row *headRow, urgent bool) (written b
 	defer rollBack(ctx, conn.Conn())
 	var q pgx.Batch
 	q.Queue(sqlBegin)
-	q.Queue("SET LOCAL synchronous_commit = local") // it speaks of what has ended, which a standby that confirms has, too
+	// A floor covers only ended transactions, which a confirming standby already has. So it need not wait.
+	q.Queue("SET LOCAL synchronous_commit = local")
 	q.Queue(sqlFloor, lockEpoch)
 	q.Queue(sqlCommit)
 	answers := conn.SendBatch(ctx, &q)

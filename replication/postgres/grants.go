@@ -5,6 +5,6 @@ import _ "embed"
 //go:embed grants.sql
 var grantsText string
 
-// Grants is the SQL that makes the three roles with the least rights that they need; see the file for how to run it. They
-// have no passwords yet.
+// Grants returns the SQL that creates the three roles, with minimal rights and no passwords yet. grants.sql says how to
+// run it.
 func Grants() string { return grantsText }

@@ -1,5 +1,5 @@
--- The least rights that Shortline needs. Run it once, in the database made for Shortline and before the first start, as a superuser, or as
--- the role of a managed service that may create roles and owns the database:
+-- The minimal rights that Shortline needs. Run this once before the first start, in the database made for Shortline.
+-- Run it as a superuser. On a managed service, use a role that owns the database and may create roles:
 --
 --   createdb shortline
 --   psql -d shortline -v ON_ERROR_STOP=1 -f grants.sql
@@ -14,12 +14,12 @@ CREATE ROLE shortline_owner LOGIN;
 CREATE ROLE shortline_writer LOGIN;
 CREATE ROLE shortline_reader LOGIN;
 
-GRANT shortline_owner TO CURRENT_USER; -- who is no superuser may make something for a role only as its member
+GRANT shortline_owner TO CURRENT_USER; -- a non-superuser must be a member of a role to create objects for it
 
 CREATE SCHEMA shortline AUTHORIZATION shortline_owner;
 GRANT USAGE ON SCHEMA shortline TO shortline_writer, shortline_reader;
 
--- What the owner makes from now on is open to both, as far as each needs it. Nobody but the owner may TRUNCATE or drop.
+-- Both roles get the access they need to all future tables of the owner. Only the owner may TRUNCATE or drop them.
 ALTER DEFAULT PRIVILEGES FOR ROLE shortline_owner IN SCHEMA shortline
 	GRANT SELECT, INSERT, UPDATE, DELETE ON TABLES TO shortline_writer;
 ALTER DEFAULT PRIVILEGES FOR ROLE shortline_owner IN SCHEMA shortline

@@ -10,31 +10,34 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// Facts are what a server tells of itself to somebody who looks for what is wrong with it.
+// Facts are what a server reports about itself, for diagnosis.
 type Facts struct {
 	Addr     string // "host:port"
 	Version  int    // as server_version_num: 150008
 	Standby  bool
-	Paused   bool          // a standby that replays nothing of what it receives
-	Ahead    time.Duration // of its clock before this machine's, to the half of the time of an answer
+	Paused   bool          // the standby's replay is paused
+	Ahead    time.Duration // how far its clock is ahead of ours, accurate to half a round trip
 	Settings map[string]string
-	// Conns are the connections that there are now.
+	// Conns is the current number of connections.
 	Conns int
-	// OldestWrite is the age of the oldest transaction that writes for Shortline: it holds the feed of all nodes. 0: none is open, or the role may
-	// not see it, as one that only reads.
+	// OldestWrite is the age of Shortline's oldest open write transaction, which blocks the feed of all nodes. It is 0
+	// if none is open, or if the role cannot see it (the read-only role cannot).
 	OldestWrite time.Duration
-	// Slots are the replication slots that nobody uses, with the bytes of log that each holds back.
+	// Slots maps each inactive replication slot to the bytes of WAL that it retains.
 	Slots map[string]int64
-	// Schema is the version of Shortline's schema; 0: there is none, or it cannot be seen.
+	// Schema is the version of Shortline's schema, or 0 if it is missing or hidden.
 	Schema, WantSchema int64
 }
 
-// inspected are the settings that Facts has.
-var inspected = []string{"synchronous_commit", "fsync", "full_page_writes", "wal_level", "wal_log_hints",
-	"data_checksums", "max_connections", "superuser_reserved_connections",
-	"max_slot_wal_keep_size", "shared_buffers", "hot_standby", "default_transaction_read_only"}
+// inspected lists the settings in Facts.Settings.
+var inspected = []string{
+	"synchronous_commit", "fsync", "full_page_writes", "wal_level", "wal_log_hints", "data_checksums",
+	"max_connections", "superuser_reserved_connections", "max_slot_wal_keep_size", "shared_buffers", "hot_standby",
+	"default_transaction_read_only",
+}
 
-// Inspect asks a server. dsn is that of any role of Shortline; what the role may not see is left out.
+// Inspect collects a server's Facts. dsn may name any of Shortline's roles. Facts that the role cannot see are left
+// out.
 func Inspect(ctx context.Context, dsn string) (f Facts, err error) {
 	pc, err := parse("server", dsn, Config{ConnectTimeout: 5 * time.Second})
 	if err != nil {
@@ -47,7 +50,7 @@ func Inspect(ctx context.Context, dsn string) (f Facts, err error) {
 		return f, explain("connect to the server at "+f.Addr, err)
 	}
 	defer func() { _ = conn.Close(context.WithoutCancel(ctx)) }()
-	if other, err := pgx.ConnectConfig(ctx, cc); err == nil { // where there is room for one more
+	if other, err := pgx.ConnectConfig(ctx, cc); err == nil { // only if the server accepts a second connection
 		err = keepsSessions(ctx, conn.PgConn(), other.PgConn())
 		_ = other.Close(context.WithoutCancel(ctx))
 		if err != nil {
@@ -82,7 +85,7 @@ func Inspect(ctx context.Context, dsn string) (f Facts, err error) {
 		return f, explain("read the settings of "+f.Addr, err)
 	}
 	var oldest float64
-	// A client is a session with a database and a role: backend_type is hidden for those of other roles.
+	// Count sessions with a database and a role as clients, because backend_type is hidden for other roles.
 	err = conn.QueryRow(ctx,
 		`SELECT count(*), coalesce(max(extract(epoch FROM now() - xact_start)) FILTER (WHERE `+isWriter+`), 0)::float8
 		FROM pg_stat_activity a WHERE datid IS NOT NULL AND usesysid IS NOT NULL`, lockEpoch).Scan(&f.Conns, &oldest)
@@ -92,7 +95,8 @@ func Inspect(ctx context.Context, dsn string) (f Facts, err error) {
 	f.OldestWrite = time.Duration(oldest * float64(time.Second))
 	var held int64
 	rows, err = conn.Query(ctx,
-		`SELECT slot_name, coalesce((CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_lsn() END) - restart_lsn, 0)::int8
+		`SELECT slot_name, coalesce((CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn()
+		ELSE pg_current_wal_lsn() END) - restart_lsn, 0)::int8
 		FROM pg_replication_slots WHERE NOT active AND restart_lsn IS NOT NULL`)
 	if err == nil {
 		_, err = pgx.ForEachRow(rows, []any{&name, &held}, func() error { f.Slots[name] = held; return nil })
@@ -100,12 +104,12 @@ func Inspect(ctx context.Context, dsn string) (f Facts, err error) {
 	if err != nil && !hidesLog(err) {
 		return f, explain("look at the replication slots of "+f.Addr, err)
 	}
-	// A schema that is not there, or that the role may not see, is told by 0.
+	// A missing or hidden schema is reported as 0.
 	f.Schema, _ = readVersion(ctx, conn)
 	return f, nil
 }
 
-// AddrOf is the address in a DSN, "" where it is none or that of a socket on this machine.
+// AddrOf returns the address in a DSN. It returns "" for an invalid DSN or a Unix socket.
 func AddrOf(dsn string) string {
 	pc, err := parse("server", dsn, Config{})
 	if err != nil || strings.HasPrefix(pc.ConnConfig.Host, "/") {

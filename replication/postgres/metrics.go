@@ -28,7 +28,7 @@ func (s *Store) Describe(ch chan<- *prometheus.Desc) {
 	}
 }
 
-// Collect is part of prometheus.Collector: it tells of the connections to both servers.
+// Collect is part of prometheus.Collector. It reports the connections to both servers.
 func (s *Store) Collect(ch chan<- prometheus.Metric) {
 	for of, pool := range map[side]*pgxpool.Pool{primary: s.writes, replica: s.reads} {
 		metric := func(d *prometheus.Desc, kind prometheus.ValueType, v float64, labels ...string) {

@@ -21,7 +21,8 @@ import (
 //go:embed migrations/*.sql
 var migrations embed.FS
 
-// Advisory locks of the database. The first is held shared by every commit and exclusively by whoever changes the epoch.
+// These are the database's advisory locks. Every commit holds lockEpoch shared, and a change of epoch holds it
+// exclusively.
 const (
 	lockEpoch   int64 = 0x73686c6e<<32 | 1
 	lockMigrate int64 = 0x73686c6e<<32 | 2
@@ -38,18 +39,18 @@ func schemaVersion() int64 {
 		return 0
 	}
 	number, _, _ := strings.Cut(path.Base(slices.Max(files)), "_")
-	n, _ := strconv.ParseInt(number, 10, 64) // a test looks at the names
+	n, _ := strconv.ParseInt(number, 10, 64) // a test checks the names
 	return n
 }
 
-// newerError says that the database is of a later version than this program.
+// newerError reports a schema that is newer than this program.
 func newerError(version int64) error {
 	return fmt.Errorf("the database was written by a newer shortline (schema %d, this one knows %d): "+
 		"upgrade the binary or use another database; nothing was changed", version, schemaVersion())
 }
 
-// Migrate brings the schema to the version that this program knows, as the role of the DSN, which has to be its owner.
-// Several may do so at once: one works, the others wait. A migration that fails leaves the schema as it was before it.
+// Migrate upgrades the schema to this program's version. The DSN's role must own the schema. If several processes call
+// it at once, one migrates and the others wait. A failed migration is rolled back.
 func Migrate(ctx context.Context, dsn string) error {
 	return migrate(ctx, dsn, Config{}.withDefaults())
 }
@@ -61,7 +62,7 @@ func migrate(ctx context.Context, dsn string, cfg Config) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, migrateTimeout)
 	defer cancel()
-	// The lock is a session's, and this session does nothing else, so that it ends with this process.
+	// A dedicated session holds the lock and does nothing else, so the lock ends with this process.
 	conn, err := pgx.ConnectConfig(ctx, pc.ConnConfig.Copy())
 	if err != nil {
 		return explain("connect to the primary as its owner", err)
@@ -85,14 +86,16 @@ func migrate(ctx context.Context, dsn string, cfg Config) error {
 		}
 	}
 	cc := pc.ConnConfig.Copy()
-	setUp(cc, map[string]string{"shortline.now": cfg.Now().UTC().Format(time.RFC3339Nano)}) // for migrations that date something
+	// Some migrations need the current time.
+	setUp(cc, map[string]string{"shortline.now": cfg.Now().UTC().Format(time.RFC3339Nano)})
 	if err := up(ctx, cc, schemaVersion(), cfg.Log); err != nil {
 		return explain(fmt.Sprintf("migrate from schema %d to %d", version, schemaVersion()), err)
 	}
 	return nil
 }
 
-// ensureSchema asks before it creates: CREATE SCHEMA IF NOT EXISTS wants rights on the database also where it exists.
+// ensureSchema checks before it creates the schema. CREATE SCHEMA IF NOT EXISTS needs rights on the database even if
+// the schema exists.
 func ensureSchema(ctx context.Context, conn *pgx.Conn) error {
 	var there bool
 	err := conn.QueryRow(ctx, "SELECT EXISTS (SELECT FROM pg_namespace WHERE nspname = $1)", schema).Scan(&there)
@@ -102,7 +105,7 @@ func ensureSchema(ctx context.Context, conn *pgx.Conn) error {
 	return err
 }
 
-// up applies what is missing to a version.
+// up applies the missing migrations up to version.
 func up(ctx context.Context, cc *pgx.ConnConfig, version int64, log *slog.Logger) error {
 	files, err := fs.Sub(migrations, "migrations")
 	if err != nil {
@@ -126,11 +129,11 @@ type querier interface {
 	QueryRow(ctx context.Context, sql string, args ...any) pgx.Row
 }
 
-// readVersion tells the version of the schema, 0 where there is none.
+// readVersion returns the schema's version, or 0 if there is no schema.
 func readVersion(ctx context.Context, q querier) (version int64, err error) {
 	var there bool
-	err = q.QueryRow(ctx, "SELECT EXISTS (SELECT FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace WHERE "+
-		"n.nspname = $1 AND c.relname = 'migrations')", schema).Scan(&there)
+	err = q.QueryRow(ctx, "SELECT EXISTS (SELECT FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace "+
+		"WHERE n.nspname = $1 AND c.relname = 'migrations')", schema).Scan(&there)
 	if err == nil && there {
 		err = q.QueryRow(ctx, "SELECT coalesce(max(version_id), 0) FROM "+schema+".migrations WHERE is_applied").
 			Scan(&version)
@@ -141,7 +144,7 @@ func readVersion(ctx context.Context, q querier) (version int64, err error) {
 	return version, nil
 }
 
-// hangUp closes a connection, also to a server that does not answer.
+// hangUp closes a connection, even if the server does not answer.
 func hangUp(conn *pgx.Conn) {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()

@@ -9,25 +9,31 @@ import (
 	"github.com/shortline/shortline"
 )
 
-// The feed goes by the numbers of transactions, which are those of one server. A database that was brought elsewhere as rows, by pg_dump or by logical
-// replication, has the numbers of the old server in its rows: they say nothing here, and where they are ahead no reader would ever become ready. Such a
-// copy is a deployment of its own from then on. What nodes, Redis and sessions know of the old one may be newer than the copy, and is not taken for it.
+// The feed is ordered by xids, and xids belong to one server. A logical copy (pg_dump or logical replication) still has
+// the old server's xids in its rows. They mean nothing on the new server. If they are ahead of it, no reader would ever
+// become ready.
+//
+// So such a copy becomes a new deployment. Nodes, Redis and sessions may know a newer state of the old deployment, and
+// must not mistake it for the copy's.
 const (
-	// sqlOrigin is another one in each copy that was made of rows. Standbys, and copies of the server's files, share it.
+	// sqlOrigin differs in every logical copy. Standbys and copies of the server's files share it.
 	sqlOrigin = "(SELECT system_identifier FROM pg_control_system()) || '/' || 'shortline.control'::regclass::oid"
 
-	// sqlForeign tells whether the origin was noted, whether it is this one, and whether numbers are ahead of the server's.
+	// sqlForeign returns whether an origin is recorded, whether it is this one, and whether stored xids are ahead of
+	// the server's.
 	sqlForeign = `SELECT origin IS NOT NULL, coalesce(origin = ` + sqlOrigin + `, false), greatest(pruned_xid,
-		(SELECT xid FROM shortline.changes ORDER BY xid DESC LIMIT 1), (SELECT below FROM shortline.floors ORDER BY below DESC LIMIT 1))
+		(SELECT xid FROM shortline.changes ORDER BY xid DESC LIMIT 1),
+		(SELECT below FROM shortline.floors ORDER BY below DESC LIMIT 1))
 		>= pg_snapshot_xmax(pg_current_snapshot()) FROM shortline.control`
 )
 
-// KeepDeployment is SQL for the owner of a database that pg_upgrade has moved. Transaction numbers go on there, so it
-// is no copy, and sessions of clients stay valid. It does nothing to a schema that notes no origin yet.
+// KeepDeployment is SQL that the owner runs after pg_upgrade. Xids continue there, so the database is not a copy and
+// clients' sessions stay valid. It does nothing if the schema has no origin column yet.
 const KeepDeployment = `DO $$ BEGIN UPDATE shortline.control SET origin = ` + sqlOrigin + `;
 	EXCEPTION WHEN invalid_schema_name OR undefined_table OR undefined_column THEN NULL; END $$`
 
-// settle makes a database that was copied from another server one of this server. A server that does not say which it is, is taken as it is.
+// settle adopts a database that was copied from another server. If the server hides its identity, settle changes
+// nothing.
 func (s *Store) settle(ctx context.Context) error {
 	foreign, own, err := s.foreign(ctx, s.writes)
 	if err != nil {
@@ -61,7 +67,7 @@ func (s *Store) settle(ctx context.Context) error {
 		_, err := tx.Exec(ctx, "UPDATE shortline.control SET origin = "+sqlOrigin)
 		return err
 	})
-	if sqlState(err) == "25006" { // it is fenced: whoever opens it next looks again
+	if sqlState(err) == "25006" { // the database is fenced; the next Open checks again
 		return nil
 	}
 	if err != nil {
@@ -74,15 +80,15 @@ func (s *Store) settle(ctx context.Context) error {
 	return nil
 }
 
-// foreign tells whether the rows are of another server, and whether it is noted that they are of this one.
+// foreign reports whether the rows come from another server, and whether this server is their recorded origin.
 func (s *Store) foreign(ctx context.Context, q querier) (foreign, own bool, err error) {
 	var noted, ahead bool
 	err = q.QueryRow(ctx, sqlForeign).Scan(&noted, &own, &ahead)
-	// With several regions the control plane says which history counts, and only what cannot be read is mended here.
+	// With several regions, the control plane decides which history counts. Only an unreadable feed is repaired then.
 	return ahead || noted && !own && !s.cfg.Roams, own, err
 }
 
-// beginAnew leaves the rows as they are, and the feed empty.
+// beginAnew empties the feed and keeps all other rows.
 func (s *Store) beginAnew(ctx context.Context, tx pgx.Tx) error {
 	now := s.cfg.Now().UTC().Truncate(time.Millisecond)
 	q := new(pgx.Batch)
@@ -93,8 +99,8 @@ func (s *Store) beginAnew(ctx context.Context, tx pgx.Tx) error {
 		q.Queue("INSERT INTO shortline.epochs (epoch, fork, began_at) SELECT epoch, '0/0', $1 FROM shortline.control",
 			now)
 	}
-	q.Queue(`INSERT INTO shortline.changes (id, epoch, committed_at, kind, rev, subject) SELECT 1, epoch, $1, $2, `+
-		`epoch, '' FROM shortline.control`,
+	q.Queue(`INSERT INTO shortline.changes (id, epoch, committed_at, kind, rev, subject) `+
+		`SELECT 1, epoch, $1, $2, epoch, '' FROM shortline.control`,
 		now, int16(shortline.EpochBegun))
 	return tx.SendBatch(ctx, q).Close()
 }

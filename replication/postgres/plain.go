@@ -8,15 +8,16 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
-// Some managed servers, such as Aurora, keep no log that they would speak of: its functions answer errors there. A position of the log is only a help,
-// and is 0 then: a token that nobody knows is told lost by the number of its transaction alone.
+// Some managed servers, such as Aurora, do not expose a WAL, and their WAL functions fail. The WAL position is
+// optional, so reads then report 0. The xid alone decides whether an unknown token is lost.
 const (
-	sqlBound = `coalesce((CASE WHEN pg_is_in_recovery() THEN greatest(pg_last_wal_receive_lsn(), pg_last_wal_replay_lsn())
+	sqlBound = `coalesce((CASE WHEN pg_is_in_recovery()
+		THEN greatest(pg_last_wal_receive_lsn(), pg_last_wal_replay_lsn())
 		ELSE pg_current_wal_insert_lsn() END - '0/0')::int8, 0)`
 	sqlReplayed = "pg_last_xact_replay_timestamp()"
 )
 
-// plain is a statement as the server can run it.
+// plain removes the WAL functions from a statement if the server lacks them.
 func (s *Store) plain(sql string) string {
 	if !s.noLog.Load() {
 		return sql
@@ -26,13 +27,13 @@ func (s *Store) plain(sql string) string {
 
 var errNoLog = errors.New("the server does not tell the position of its log")
 
-// hidesLog tells whether an error says that a function is not supported, not allowed or not there.
+// hidesLog reports whether err means that a function is unsupported, forbidden or missing.
 func hidesLog(err error) bool {
 	state := sqlState(err)
 	return state == "0A000" || state == "42501" || state == "42883"
 }
 
-// tryLog finds out whether the server speaks of its log.
+// tryLog checks whether the server exposes its WAL position.
 func (s *Store) tryLog(ctx context.Context, of side, pool *pgxpool.Pool) {
 	_, err := pool.Exec(ctx, "SELECT "+sqlBound+", "+sqlReplayed)
 	if hidesLog(err) {

@@ -14,7 +14,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
-// side is which of the two servers a pool speaks to.
+// side says which of the two servers a pool connects to.
 type side string
 
 const (
@@ -22,13 +22,14 @@ const (
 	replica side = "replica"
 )
 
-// ReaderName is the application_name of sessions that only read, unless the DSN has another one: a fence need not end what they are at.
+// ReaderName is the application_name of read-only sessions, unless the DSN sets another. A fence need not end these
+// sessions.
 const ReaderName = "shortline-reader"
 
-// schema is where everything lies; sessions look nowhere else.
+// schema holds all of Shortline's tables. Sessions search no other schema.
 const schema = "shortline"
 
-// newPool makes a pool; r guards that of the replica. It connects to nothing yet.
+// newPool creates a pool without connecting. r throttles reconnects to the replica.
 func newPool(of side, dsn string, cfg Config, r *redial) (*pgxpool.Pool, error) {
 	pc, err := parse(of, dsn, cfg)
 	if err != nil {
@@ -38,7 +39,7 @@ func newPool(of side, dsn string, cfg Config, r *redial) (*pgxpool.Pool, error) 
 	if of == primary {
 		limit, conns = cfg.CommitTimeout, cfg.WriteConns
 	}
-	// Where this process dies or is cut off, the server ends what it left open: an open transaction holds the feed.
+	// An open transaction blocks the feed. So the server must end ours if this process dies or is cut off.
 	milliseconds := strconv.FormatInt(max(limit.Milliseconds(), 1), 10)
 	settings := map[string]string{
 		"statement_timeout": milliseconds, "lock_timeout": milliseconds, "idle_in_transaction_session_timeout": "10s",
@@ -47,13 +48,14 @@ func newPool(of side, dsn string, cfg Config, r *redial) (*pgxpool.Pool, error) 
 		"enable_seqscan": "off", "plan_cache_mode": "force_generic_plan",
 	}
 	if of == primary {
-		// Every statement of a commit finds rows by their keys. Plans made while a table was small must not scan it when it has grown, and one
-		// plan is as good as the next: making it anew for each array costs a sixth of a small commit.
+		// Every statement of a commit finds rows by key. A plan made for a small table must not scan it after it has
+		// grown. One generic plan is enough: planning again for each array costs a sixth of a small commit.
 		maps.Copy(settings, map[string]string{"enable_hashjoin": "off", "enable_mergejoin": "off"})
 		pc.ConnConfig.OnNotice = noteWarning
 		pc.BeforeConnect = neverCancel
 	} else {
-		// The feed asks up to a hundred times a second. A plan for each cursor costs four times what the answer does, and is the same one.
+		// The feed polls up to a hundred times a second, so it uses a generic plan too. Planning for each cursor costs
+		// four times as much as the query, and gives the same plan.
 		r.guard(pc)
 	}
 	setUp(pc.ConnConfig, settings)
@@ -66,7 +68,7 @@ func newPool(of side, dsn string, cfg Config, r *redial) (*pgxpool.Pool, error) 
 	return pool, nil
 }
 
-// ping makes connections, or tries some that there are.
+// ping opens connections, or tests existing ones.
 func ping(ctx context.Context, of side, pool *pgxpool.Pool) error {
 	err := pool.Ping(ctx)
 	if err == nil && pool.Config().MaxConns > 1 {
@@ -83,7 +85,7 @@ func ping(ctx context.Context, of side, pool *pgxpool.Pool) error {
 	return nil
 }
 
-// parse reads a DSN. What is wrong with one is not repeated, for a password may be part of it.
+// parse reads a DSN. It hides the parser's error, which may contain a password.
 func parse(of side, dsn string, cfg Config) (*pgxpool.Config, error) {
 	pc, err := pgxpool.ParseConfig(dsn)
 	if dsn == "" || err != nil {
@@ -97,10 +99,11 @@ func parse(of side, dsn string, cfg Config) (*pgxpool.Config, error) {
 	return pc, nil
 }
 
-// neverCancel keeps the driver from asking the server to cancel what a connection was at when a deadline closed it. A
-// COMMIT that is cancelled while it waits for a standby becomes visible without one; left alone, it waits on unseen.
+// neverCancel stops the driver from sending a cancel request when a deadline closes a connection. A COMMIT that is
+// cancelled while it waits for a standby becomes visible without one. If left alone, it keeps waiting and stays
+// invisible.
 func neverCancel(_ context.Context, cc *connConfig) error {
-	var connected atomic.Bool // by then every call to dial is for a cancellation
+	var connected atomic.Bool // once this is set, every dial is for a cancel request
 	dial, after := cc.DialFunc, cc.AfterConnect
 	cc.DialFunc = func(ctx context.Context, network, addr string) (net.Conn, error) {
 		if connected.Load() {
@@ -118,7 +121,7 @@ func neverCancel(_ context.Context, cc *connConfig) error {
 	return nil
 }
 
-// warningKey is where a connection keeps the last warning that came on it.
+// warningKey is the key under which a connection keeps its last warning.
 const warningKey = "shortline.warning"
 
 func noteWarning(conn *pgconn.PgConn, n *pgconn.Notice) {

@@ -1,21 +1,25 @@
-// Package postgres keeps everything in PostgreSQL 15 or newer: the store for regions, where writes go to one primary and
-// every region reads from a standby of its own.
+// Package postgres keeps all data in PostgreSQL 15 or newer. It is the store for regions: writes go to one primary, and
+// each region reads from its own standby.
 //
-// It promises the contract of package replication. A Commit that returned is as durable as synchronous_commit makes it;
-// what is known about a commit that went wrong is told exactly: an error means that nothing was written, unless it wraps
-// replication.ErrOutcomeUnknown. Rows are locked in one order, so that commits never wait for each other in a circle. The
-// feed is ordered by (xid, id) and ends below the oldest transaction of ours that is still open, so that nothing ever appears
-// behind a reader; reads work on a standby. It never asks the server to cancel a commit that waits for a standby: that
-// would make visible what no standby has.
+// It implements the contract of package replication, and promises:
 //
-// It knows no HTTP and not who is primary: Config.Gate says whether a commit may be acknowledged, in which epoch, and is asked
-// before COMMIT and after it.
+//   - A successful Commit is as durable as synchronous_commit makes it.
+//   - An error means that nothing was written, unless it wraps replication.ErrOutcomeUnknown.
+//   - Rows are locked in one order, so commits never deadlock.
+//   - The feed is ordered by (xid, id) and ends below our oldest open transaction. So no change ever appears behind a
+//     reader.
+//   - Reads work on a standby.
+//   - A commit that waits for a standby is never cancelled. That would expose a write that no standby has.
 //
-// Transactions of others, in whatever database of the server, do not hold up the feed; see floor.go. Those of ours do: sessions made here end
-// idle ones after 10 seconds. Connections must reach the server itself or a pooler that pools sessions.
+// It knows nothing of HTTP or of who is primary. Config.Gate says whether a commit may be acknowledged, and in which
+// epoch. It is checked before and after COMMIT.
 //
-// Space: Prune deletes changes and idempotency rows, some thousand a transaction, and leaves it to autovacuum to free the
-// space for later ones. Rollups and tombstones stay.
+// Other programs' transactions, in any database of the server, do not block the feed (see floor.go). Our own do, so the
+// server ends them after 10 idle seconds. Connections must go to the server directly, or through a pooler in session
+// mode.
+//
+// Prune deletes changes and idempotency rows, a few thousand in each transaction. Autovacuum frees their space for
+// reuse. Rollups and tombstones stay.
 package postgres
 
 import (
@@ -32,39 +36,41 @@ import (
 	"github.com/shortline/shortline/replication"
 )
 
-// Config sets up a Store. All but Write may be left out.
+// Config sets up a Store. Only Write is required.
 type Config struct {
 	// Write is the DSN of the primary: "postgres://shortline_writer:…@host:5432/shortline".
 	Write string
-	// Read is the DSN of the local replica ("": Write).
+	// Read is the DSN of the local replica (default Write).
 	Read string
-	// Owner is the DSN on the primary of the role that may change the schema ("": Write). It is used only where the schema
-	// is older than this program; see Migrate.
+	// Owner is the DSN, on the primary, of the role that may change the schema (default Write). It is used only to
+	// upgrade an older schema (see Migrate), and to record the database's origin (see origin.go).
 	Owner string
-	// WriteConns and ReadConns bound the connections (8 each). Callers beyond them wait.
+	// WriteConns and ReadConns limit the connections (default 8 each). Further callers wait.
 	WriteConns, ReadConns int
-	// ConnectTimeout bounds each new connection, and all that Open asks of a server but a migration (10 s).
+	// ConnectTimeout bounds each new connection, and each step of Open except a migration (default 10 s).
 	ConnectTimeout time.Duration
-	// CommitTimeout bounds one Commit, whatever its context (15 s). Once COMMIT is sent, its end means an unknown outcome.
+	// CommitTimeout bounds one Commit, whatever its context (default 15 s). A timeout after COMMIT was sent means an
+	// unknown outcome.
 	CommitTimeout time.Duration
-	// ReadTimeout bounds each read and each step of Prune (15 s).
+	// ReadTimeout bounds each read and each step of Prune (default 15 s).
 	ReadTimeout time.Duration
-	// Quorum tells whether a standby has to confirm commits (nil: it does not); a server whose settings would not wait for one is then
-	// not written to. It is asked whenever the server is checked.
+	// Quorum reports whether a standby must confirm commits. If so, the store refuses to write to a server whose
+	// settings would not wait for one. It is called at every check of the server. Nil means false.
 	Quorum func() bool
-	// Begun tells whether the deployment has had a database already (nil: nobody knows). One without tables is not its, then: it is neither
-	// given any nor used.
+	// Begun reports whether the deployment has had a database before. If so, an empty database is the wrong one, and is
+	// neither migrated nor used. Nil means unknown.
 	Begun func() bool
-	// Patient lets Open succeed while a server does not answer. What needs it fails until Run has found and checked it.
+	// Patient lets Open succeed while a server is unreachable. Calls that need the server fail until Run has reached
+	// and checked it.
 	Patient bool
-	// Roams says that the server of Write is the region's own, which is the primary at some times and a standby at others; Open
-	// then takes either.
+	// Roams means that Write points to the region's own server, which is sometimes the primary and sometimes a standby.
+	// Open then accepts either.
 	Roams bool
-	// Gate is asked before and after each COMMIT (nil: writes may always be acknowledged, in whatever epoch the database is).
+	// Gate is checked before and after each COMMIT. If it is nil, writes may always be acknowledged, in any epoch.
 	Gate replication.Gate
-	// Log is told about changes of state (discarded).
+	// Log receives changes of state. By default they are discarded.
 	Log *slog.Logger
-	// Now is the clock that dates commits and ends the life of idempotency keys (time.Now).
+	// Now is the clock that dates commits and expires idempotency keys (default time.Now).
 	Now func() time.Time
 }
 
@@ -100,18 +106,18 @@ type Store struct {
 	reads  *pgxpool.Pool
 	redial redial // to the replica
 	closed atomic.Bool
-	// faults say why a server cannot be used yet; nil: it has been checked.
+	// faults says why each server cannot be used yet. Nil means that it passed its checks.
 	faults map[side]*atomic.Pointer[error]
 
-	memory memory // of rows that were committed
+	memory memory // the cache of committed rows
 	floors floors
-	noLog  atomic.Bool // the servers do not speak of their log
+	noLog  atomic.Bool // the servers hide their WAL position
 }
 
 var _ replication.Store = (*Store)(nil)
 
-// Open connects to both servers, migrates a schema that is missing or older, and checks what writes and reads rest on. The
-// error is one line that names the remedy and no password.
+// Open connects to both servers, migrates a missing or older schema, and checks what writes and reads depend on. An
+// error is one line. It names the remedy and never contains a password.
 func Open(ctx context.Context, cfg Config) (_ *Store, err error) {
 	s := &Store{cfg: cfg.withDefaults(), faults: map[side]*atomic.Pointer[error]{
 		primary: new(atomic.Pointer[error]), replica: new(atomic.Pointer[error]),
@@ -152,7 +158,7 @@ func (s *Store) step(ctx context.Context, do func(ctx context.Context) error) er
 	return do(ctx)
 }
 
-// Close waits for what is under way and closes all connections. It may be called twice.
+// Close waits for running operations and closes all connections. It may be called twice.
 func (s *Store) Close() error {
 	if !s.closed.Swap(true) {
 		s.release()
@@ -168,7 +174,7 @@ func (s *Store) release() {
 	}
 }
 
-// usable returns ErrClosed after Close, and the context's error where it has ended.
+// usable returns ErrClosed after Close, or the context's error if it has ended.
 func (s *Store) usable(ctx context.Context, doing string) error {
 	if s.closed.Load() {
 		return fmt.Errorf("%s: %w", doing, replication.ErrClosed)
@@ -179,7 +185,7 @@ func (s *Store) usable(ctx context.Context, doing string) error {
 	return nil
 }
 
-// explain says what was being done and, where the error has a remedy, which one it is.
+// explain adds the operation to err, and the remedy if there is one.
 func (s *Store) explain(doing string, err error) error {
 	if s.closed.Load() && !errors.Is(err, replication.ErrOutcomeUnknown) {
 		return fmt.Errorf("%s: %w (%w)", doing, replication.ErrClosed, err)

@@ -13,7 +13,7 @@ import (
 	"github.com/shortline/shortline/replication"
 )
 
-// errUnchecked is the fault of a server that nobody has asked yet.
+// errUnchecked is a server's fault until its first check.
 var errUnchecked = errors.New("it has not been asked yet")
 
 // preparePause is the time between two attempts to reach a server that could not be used at the start.
@@ -27,10 +27,11 @@ func (s *Store) fault(of side) error {
 	return nil
 }
 
-// silence is for how long a patient Open waits for a server that says nothing.
+// silence is how long a patient Open waits for a server that does not answer.
 const silence = 2 * time.Second
 
-// answers keeps a patient Open from waiting long for a server that it can do without. An error is one of prepare, sooner.
+// answers pings with a short timeout, so that a patient Open does not wait long for a server that it can do without.
+// prepare would return the same error, only later.
 func (s *Store) answers(ctx context.Context, of side) error {
 	if !s.cfg.Patient {
 		return nil
@@ -60,8 +61,8 @@ func (s *Store) prepare(ctx context.Context, of side) error {
 	return nil
 }
 
-// Run looks for the servers that could not be used when the store was opened, and keeps connections ready for the time when the region becomes
-// primary, until ctx ends, and returns nil. Whatever keeps a server from being used is logged when it is new.
+// Run retries the servers that Open could not use, and logs each new reason for a failure. It also keeps connections
+// ready in case the region becomes primary. It returns nil when ctx ends.
 func (s *Store) Run(ctx context.Context) error {
 	said := map[side]string{}
 	ticker := time.NewTicker(preparePause)
@@ -95,7 +96,8 @@ func (s *Store) Run(ctx context.Context) error {
 	}
 }
 
-// ready is usable for one server. What needs the primary fails with ErrNotPrimary, so that writes are held meanwhile.
+// ready is like usable, and also checks one server's fault. The primary's fault wraps ErrNotPrimary, so that writes are
+// held meanwhile.
 func (s *Store) ready(ctx context.Context, of side, doing string) error {
 	if err := s.usable(ctx, doing); err != nil {
 		return err
@@ -110,8 +112,8 @@ func (s *Store) ready(ctx context.Context, of side, doing string) error {
 	return fmt.Errorf("%s: the replica cannot be used yet: %w", doing, err)
 }
 
-// unreachable tells whether an error is that of a server that does not answer, or not yet, so that it may by itself be over
-// later. A wrong password or a wrong database is not.
+// unreachable reports whether a server is down or not ready yet, so that err may go away by itself. A wrong password or
+// database name will not.
 func unreachable(err error) bool {
 	if errors.As(err, new(behindError)) || errors.Is(err, errEmpty) {
 		return true

@@ -21,8 +21,9 @@ var (
 	_ replication.Follower = (*Store)(nil)
 )
 
-// PrimaryHead implements replication.Leader: the replica may not have heard of the newest transactions yet. A primary that takes no writes cannot
-// tell: it may have been put back to an older copy, and another region be about to take over.
+// PrimaryHead implements replication.Leader, because the replica may lack the newest transactions. It fails if the
+// primary is read-only. Such a primary may have been restored from an older copy, and another region may be about to
+// take over.
 func (s *Store) PrimaryHead(ctx context.Context) (head replication.Head, err error) {
 	const doing = "read the primary's head"
 	if err := s.ready(ctx, primary, doing); err != nil {
@@ -39,17 +40,19 @@ func (s *Store) PrimaryHead(ctx context.Context) (head replication.Head, err err
 	if fenced {
 		return replication.Head{}, fmt.Errorf("%s: %w: it is read-only", doing, replication.ErrNotPrimary)
 	}
-	s.raise(ctx, &row, true) // who asks waits for all that is there
+	s.raise(ctx, &row, true) // the caller waits for everything committed so far
 	return row.Head, nil
 }
 
-// Lag implements replication.Lagger: the bytes of log that the replica has received and not replayed; none on a primary.
+// Lag implements replication.Lagger. It returns the bytes of WAL that the replica has received but not replayed, or 0
+// on a primary.
 func (s *Store) Lag(ctx context.Context) (bytes uint64, err error) {
 	if s.noLog.Load() {
 		return 0, errNoLog
 	}
 	const sql = `SELECT CASE WHEN pg_is_in_recovery()
-		THEN greatest(coalesce(pg_wal_lsn_diff(pg_last_wal_receive_lsn(), pg_last_wal_replay_lsn()), 0), 0)::int8 ELSE 0 END`
+		THEN greatest(coalesce(pg_wal_lsn_diff(pg_last_wal_receive_lsn(), pg_last_wal_replay_lsn()), 0), 0)::int8
+		ELSE 0 END`
 	err = s.read(ctx, "read the replica's lag", sql, nil, func(rows pgx.Rows) error {
 		if !rows.Next() {
 			return rows.Err()
@@ -59,9 +62,11 @@ func (s *Store) Lag(ctx context.Context) (bytes uint64, err error) {
 	return bytes, err
 }
 
-// Await implements replication.Awaiter. The position is that of a primary's log, or the sum of what a standby has received and replayed:
-// either may be what a reader waits for. The server looks every 5 ms; a statement for each look would cost twenty times as much. A call
-// holds a connection, and fails where that is the only one for reads.
+// Await implements replication.Awaiter. On a primary, the position is the WAL position. On a standby it is the sum of
+// the received and replayed positions, because a reader may be waiting for either.
+//
+// The server checks every 5 ms within one statement. A statement for each check would cost twenty times as much. A call
+// holds a connection, so it fails if there is only one for reads.
 func (s *Store) Await(ctx context.Context, before uint64, d time.Duration) (at uint64, err error) {
 	if s.noLog.Load() {
 		return 0, errNoLog
@@ -70,9 +75,11 @@ func (s *Store) Await(ctx context.Context, before uint64, d time.Duration) (at u
 		return 0, errors.New("wait for the log: other reads need the only connection")
 	}
 	const look = 5 * time.Millisecond
-	const sql = `SELECT coalesce((SELECT at FROM (SELECT CASE WHEN n = 0 OR pg_sleep($3)::text = '' THEN (CASE WHEN pg_is_in_recovery()
+	const sql = `SELECT coalesce((SELECT at FROM (SELECT CASE WHEN n = 0 OR pg_sleep($3)::text = ''
+		THEN (CASE WHEN pg_is_in_recovery()
 		THEN coalesce(pg_last_wal_receive_lsn() - '0/0', 0) + coalesce(pg_last_wal_replay_lsn() - '0/0', 0)
-		ELSE pg_current_wal_insert_lsn() - '0/0' END)::int8 END AS at FROM generate_series(0, $2::int) AS n OFFSET 0) seen WHERE at <> $1 LIMIT 1), $1)`
+		ELSE pg_current_wal_insert_lsn() - '0/0' END)::int8 END AS at
+		FROM generate_series(0, $2::int) AS n OFFSET 0) seen WHERE at <> $1 LIMIT 1), $1)`
 	err = s.read(ctx, "wait for the log", sql, []any{int64(before), int(d / look), look.Seconds()},
 		func(rows pgx.Rows) error {
 			if !rows.Next() {
@@ -83,7 +90,7 @@ func (s *Store) Await(ctx context.Context, before uint64, d time.Duration) (at u
 	return at, err
 }
 
-// Newest implements replication.Newest: the primary key leads to the change at once.
+// Newest implements replication.Newest with one lookup in the primary key.
 func (s *Store) Newest(ctx context.Context) (t replication.Token, err error) {
 	const sql = "SELECT c.epoch, c.xid, h.lsn FROM (" + sqlHead +
 		") h, LATERAL (SELECT epoch, xid FROM changes ORDER BY xid DESC, id DESC LIMIT 1) c"
@@ -100,7 +107,8 @@ func (s *Store) Newest(ctx context.Context) (t replication.Token, err error) {
 	return replication.Token{Epoch: head.Epoch, XID: head.XMax - 1, LSN: head.LSN}, err
 }
 
-// Wrote implements replication.Witness. The replica is asked: once it is in a later epoch it has all that is left of former ones.
+// Wrote implements replication.Witness. It asks the replica. A replica in a later epoch has everything that survived
+// from older ones.
 func (s *Store) Wrote(ctx context.Context, epoch, xid uint64) (wrote bool, err error) {
 	const sql = "SELECT EXISTS (SELECT FROM changes WHERE xid = $1 AND epoch = $2)"
 	err = s.read(ctx, "look for a transaction", sql, []any{xid, int64(epoch)}, func(rows pgx.Rows) error {
@@ -112,7 +120,8 @@ func (s *Store) Wrote(ctx context.Context, epoch, xid uint64) (wrote bool, err e
 	return wrote, err
 }
 
-// Deployment is an id that was made with the database; "" while no server has been reached.
+// Deployment returns the id that was created with the database. It returns "" and an error until the replica has been
+// reached.
 func (s *Store) Deployment(ctx context.Context) (id string, err error) {
 	err = s.read(ctx, "read the id of the deployment", "SELECT deployment::text FROM control WHERE one", nil,
 		func(rows pgx.Rows) error {

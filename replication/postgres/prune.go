@@ -10,26 +10,26 @@ import (
 	"github.com/shortline/shortline/replication"
 )
 
-// pruneChunk is how many rows one transaction of Prune drops, so that it is short: the feed waits for it.
+// pruneChunk is how many rows one transaction of Prune deletes. It must be short, because the feed waits for it.
 const pruneChunk = 5000
 
 const (
-	// What is not below the horizon could still be followed by a change with a smaller number. Changes above the
+	// Changes at or above the horizon stay, because a change with a smaller xid could still appear. Changes above the
 	// floor stay too: the horizon steps over them, and would fall back without them.
 	sqlOldest = `SELECT xid, id, committed_at < $1 FROM changes
 		WHERE xid < greatest(` + sqlXMin + `, ` + sqlNewestFloor + `) ORDER BY xid, id LIMIT $2`
 	sqlDropChanges = "DELETE FROM changes WHERE (xid, id) <= ($1, $2)"
 	sqlNotePruned  = "UPDATE control SET pruned_xid = $1, pruned_id = $2 WHERE (pruned_xid, pruned_id) < ($1, $2)"
-	sqlDropFloors  = "DELETE FROM floors WHERE below IN (SELECT below FROM floors ORDER BY below DESC " +
-		"OFFSET 1 LIMIT $1)"
-	// Whoever holds a row's lock drops it, or has a use for it.
+	sqlDropFloors  = "DELETE FROM floors WHERE below IN " +
+		"(SELECT below FROM floors ORDER BY below DESC OFFSET 1 LIMIT $1)"
+	// Skip locked rows. The lock's holder is deleting or using them.
 	sqlDropExpired = `DELETE FROM idempotency WHERE (scope, key) IN
 		(SELECT scope, key FROM idempotency WHERE expires <= $1 ORDER BY expires LIMIT $2 FOR UPDATE SKIP LOCKED)`
 )
 
-// Prune implements replication.Store, some thousand rows a transaction. It stops at the first change that is not older than
-// changesBefore, even where dates after it are older. Several nodes may prune at once; they take turns.
-// On a standby it is ErrNotPrimary: the primary's nodes do it.
+// Prune implements replication.Store, with a few thousand rows in each transaction. It stops at the first change that
+// is not older than changesBefore, even if older changes follow. Nodes that prune at the same time take turns. On a
+// standby it returns ErrNotPrimary, because only the primary's nodes prune.
 func (s *Store) Prune(ctx context.Context, changesBefore, now time.Time) error {
 	for _, step := range []struct {
 		doing string
@@ -77,8 +77,8 @@ func (s *Store) pruneOnce(
 	return more && err == nil, err
 }
 
-// pruneChanges drops one chunk of changes and notes in the same transaction where the feed begins now, so that every
-// snapshot has either the changes or the note.
+// pruneChanges deletes one chunk of changes. The same transaction records where the feed now begins, so every snapshot
+// sees either the changes or that record.
 func (s *Store) pruneChanges(ctx context.Context, tx pgx.Tx, before time.Time) (more bool, err error) {
 	rows, err := tx.Query(ctx, sqlOldest, before, pruneChunk)
 	if err != nil {

@@ -20,36 +20,39 @@ const (
 	sqlXMin = "pg_snapshot_xmin(pg_current_snapshot())"
 	sqlXMax = "pg_snapshot_xmax(pg_current_snapshot())"
 
-	// head is read with what the snapshot of the statement says. The LSN is an upper bound of what that shows, for it is read
-	// later: on a primary that of the log as it is written; on a standby that of what it has received, because the position
-	// of the replay is moved on a moment after a commit becomes visible. The time of the last commit that was replayed may be one of
-	// after the snapshot, too.
+	// sqlHead reads the head from the statement's snapshot. The LSN is read later, so it is an upper bound of what the
+	// snapshot shows. On a primary it is the insert position. On a standby it is the received position, because the
+	// replay position advances only after a commit becomes visible. The last replayed commit may also be newer than the
+	// snapshot.
 	sqlHead = `SELECT epoch, pruned_xid, pruned_id, ` + sqlHorizon + ` AS horizon, ` + sqlXMax + ` AS xmax,
 		` + sqlXMin + ` AS oldest, ` + sqlBound + ` AS lsn,
 		(extract(epoch FROM pg_postmaster_start_time()) * 1000000)::int8 AS server,
 		pg_is_in_recovery() AS follows, ` + sqlReplayed + ` AS replayed
 		FROM control WHERE one`
 
-	// The head stands beside every change; it is there also without changes. Between the cursor and the horizon nothing will ever
-	// appear that is not there now.
+	// sqlPage joins the head to every change, and returns it even without changes. No new change can ever appear
+	// between the cursor and the horizon.
 	sqlPage = `WITH h AS MATERIALIZED (` + sqlHead + `)
 		SELECT h.*, ` + sqlWaiting + `, ch.* FROM h
-		LEFT JOIN (SELECT xid, id, epoch, kind, rev, committed_at, subject, length, observed_at, queue_rev, hash, body, learned_s, notes
+		LEFT JOIN (SELECT xid, id, epoch, kind, rev, committed_at, subject,
+			length, observed_at, queue_rev, hash, body, learned_s, notes
 		FROM changes WHERE (xid, id) > ($1, $2) AND xid < (SELECT horizon FROM h)
 		ORDER BY xid, id LIMIT $3) ch ON true ORDER BY ch.xid, ch.id`
 	sqlWaiting = "CASE WHEN horizon < xmax THEN EXISTS (SELECT FROM changes WHERE xid >= h.horizon) ELSE false END"
 
 	sqlRow = `SELECT s.id, s.rev, s.deleted, s.body, q.rev, q.length, q.observed_at, q.served, q.busy_ms, l.body
 		FROM stores s JOIN queues q ON q.store = s.id LEFT JOIN lines l ON l.store = s.id `
-	// All tables are bounded, or a merge join reads all queues before the chunk again.
+	// Every table needs the lower bound. Otherwise a merge join rereads all queues before the chunk.
 	sqlSnapshot = sqlRow + "AND l.store > $1 WHERE s.id > $1 AND q.store > $1 ORDER BY s.id LIMIT $2"
 	sqlRows     = sqlRow + "WHERE NOT s.deleted AND s.id = ANY($1)"
 
 	sqlKeys = "SELECT id, rev, hash, body FROM keys ORDER BY id"
 
-	sqlReadRollups = `SELECT hour, samples, sum, sumsq, min, max FROM rollups WHERE store = $1 AND hour >= $2 AND hour < $3
+	sqlReadRollups = `SELECT hour, samples, sum, sumsq, min, max FROM rollups
+		WHERE store = $1 AND hour >= $2 AND hour < $3
 		UNION ALL
-		SELECT hour, samples, sum, sumsq, min, max FROM queues WHERE store = $1 AND hour >= $2 AND hour < $3 AND samples > 0
+		SELECT hour, samples, sum, sumsq, min, max FROM queues
+		WHERE store = $1 AND hour >= $2 AND hour < $3 AND samples > 0
 		ORDER BY hour`
 )
 
@@ -60,8 +63,8 @@ var sqlUsualPage = strings.NewReplacer(
 
 var errNoControl = errors.New("the control row is missing; the database is damaged, restore a backup")
 
-// read runs a query on the replica and hands its rows to scan, anew where the standby cancelled it because of what it had
-// to replay; scan then starts from nothing.
+// read runs a query on the replica and passes its rows to scan. It retries if the standby cancelled the query in a
+// recovery conflict, so scan must be able to start over.
 func (s *Store) read(ctx context.Context, doing, sql string, args []any, scan func(rows pgx.Rows) error) error {
 	ctx, cancel := context.WithTimeout(ctx, s.cfg.ReadTimeout)
 	defer cancel()
@@ -99,17 +102,17 @@ func (s *Store) Head(ctx context.Context) (replication.Head, error) {
 	return row.Head, err
 }
 
-// headRow is what sqlHead tells.
+// headRow is the result of sqlHead.
 type headRow struct {
 	replication.Head
 	pruned   replication.Cursor
-	oldest   uint64 // the transaction that has been open longest, in whatever database of the server; XMax: none is
+	oldest   uint64 // the oldest open transaction in any database of the server; XMax if none is open
 	follows  bool
-	replayed *time.Time // nil: no commit since it was started
-	waiting  bool       // changes can be seen that are not below the horizon; only pages tell
+	replayed *time.Time // nil if no commit was replayed since the server started
+	waiting  bool       // changes are visible at or above the horizon; only pages set this
 }
 
-// columns are what to scan into.
+// columns returns the scan targets.
 func (r *headRow) columns() []any {
 	return []any{&r.Epoch, &r.pruned.XID, &r.pruned.ID, &r.Horizon, &r.XMax, &r.oldest, &r.LSN, &r.Server,
 		&r.follows, &r.replayed}
@@ -122,7 +125,8 @@ func (r *headRow) standing() (s replication.Standing) {
 	return s
 }
 
-// Standing implements replication.Follower. A server that has replayed no commit since it was started says when the last change was made.
+// Standing implements replication.Follower. If the server has replayed no commit since its start, the time of the last
+// change is used.
 func (s *Store) Standing(ctx context.Context) (replication.Standing, error) {
 	const sql = `SELECT pg_is_in_recovery(), coalesce(pg_last_xact_replay_timestamp(),
 		(SELECT committed_at FROM changes ORDER BY xid DESC, id DESC LIMIT 1), (SELECT max(began_at) FROM epochs))`
@@ -141,7 +145,7 @@ func (s *Store) Snapshot(ctx context.Context, after shortline.StoreID, limit int
 	return s.rows(ctx, "read a snapshot", sqlSnapshot, max(limit, 0), string(after), max(limit, 0))
 }
 
-// Splits implements replication.Splitter from what ANALYZE has noted; where it has not run there are none.
+// Splits implements replication.Splitter with ANALYZE's histogram. It returns none if ANALYZE has not run.
 func (s *Store) Splits(ctx context.Context, n int) (splits []shortline.StoreID, err error) {
 	const sql = `SELECT unnest(histogram_bounds::text::text[]) FROM pg_stats WHERE schemaname = '` + schema +
 		`' AND tablename = 'stores' AND attname = 'id'`
@@ -170,7 +174,8 @@ func (s *Store) Splits(ctx context.Context, n int) (splits []shortline.StoreID, 
 func (s *Store) Rows(ctx context.Context, ids []shortline.StoreID) ([]replication.Row, error) {
 	text := make([]string, 0, len(ids))
 	for _, id := range ids {
-		if _, err := shortline.ParseStoreID(string(id)); err == nil { // there is no other, and the server refuses some bytes
+		// No store has an invalid id, and the server rejects some bytes.
+		if _, err := shortline.ParseStoreID(string(id)); err == nil {
 			text = append(text, string(id))
 		}
 	}
@@ -218,7 +223,7 @@ func scanRow(rows pgx.Rows) (r replication.Row, err error) {
 			return r, err
 		}
 	}
-	if length != nil && at != nil { // else never reported, or gone with the store
+	if length != nil && at != nil { // else never reported, or deleted with the store
 		r.Queue = &shortline.Queue{
 			Length: int(*length), UpdatedAt: at.UTC(), Rev: r.QueueRev, LearnedS: flow.ServiceS(),
 		}
@@ -346,7 +351,7 @@ func (s *Store) page(
 
 // changeRow is a row of the feed. One is used for all rows of a page, so that scanning allocates little.
 type changeRow struct {
-	first               headRow // the others have the same
+	first               headRow // from the first row; all rows have the same head
 	xid                 pgtype.Uint64
 	id, epoch, rev      pgtype.Int8
 	queueRev            pgtype.Int8
@@ -358,7 +363,7 @@ type changeRow struct {
 	learned             pgtype.Float8
 	notes               *string
 
-	whole, rest []any // what to scan into: the head only once
+	whole, rest []any // scan targets; rest skips the head
 }
 
 func newChangeRow() *changeRow {
@@ -370,7 +375,7 @@ func newChangeRow() *changeRow {
 	return r
 }
 
-// scan reads the head, and the change beside it unless there is none.
+// scan reads the head and the row's change, if it has one.
 func (r *changeRow) scan(rows pgx.Rows) (*shortline.Change, error) {
 	into := r.rest
 	if r.first.Epoch == 0 {
@@ -379,9 +384,11 @@ func (r *changeRow) scan(rows pgx.Rows) (*shortline.Change, error) {
 	if err := rows.Scan(into...); err != nil || !r.xid.Valid {
 		return nil, err
 	}
-	ch := &shortline.Change{XID: r.xid.Uint64, ID: uint64(r.id.Int64), Epoch: uint64(r.epoch.Int64),
-		Kind: shortline.ChangeKind(r.kind.Int16),
-		Rev:  uint64(r.rev.Int64), Subject: r.subject.String, At: r.committed.Time.UTC()}
+	ch := &shortline.Change{
+		XID: r.xid.Uint64, ID: uint64(r.id.Int64), Epoch: uint64(r.epoch.Int64),
+		Kind: shortline.ChangeKind(r.kind.Int16), Rev: uint64(r.rev.Int64), Subject: r.subject.String,
+		At: r.committed.Time.UTC(),
+	}
 	switch ch.Kind {
 	case shortline.QueueSet:
 		if !r.length.Valid || !r.observed.Valid {
@@ -391,7 +398,7 @@ func (r *changeRow) scan(rows pgx.Rows) (*shortline.Change, error) {
 			Length: int(r.length.Int32), UpdatedAt: r.observed.Time.UTC(), Rev: ch.Rev, LearnedS: r.learned.Float64,
 		}
 		if ch.Rev == 0 {
-			ch.Queue = &shortline.Queue{} // nothing but notes
+			ch.Queue = &shortline.Queue{} // the change has only notes
 		}
 		var err error
 		if ch.Notes, err = decodeNotes(ch.Subject, r.notes); err != nil {
@@ -420,7 +427,7 @@ func (r *changeRow) scan(rows pgx.Rows) (*shortline.Change, error) {
 	return ch, nil
 }
 
-// Rollups implements replication.Store. A deleted store keeps its hours.
+// Rollups implements replication.Store. A deleted store keeps its rollups.
 func (s *Store) Rollups(ctx context.Context, id shortline.StoreID, from, to time.Time) ([]replication.Rollup, error) {
 	var out []replication.Rollup
 	err := s.read(ctx, "read rollups", sqlReadRollups, []any{string(id), ceilHour(from), ceilHour(to)},

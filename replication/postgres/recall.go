@@ -11,19 +11,21 @@ import (
 	"github.com/shortline/shortline/replication"
 )
 
-// memory has rows of queues as this process committed them last. The reports of a store mostly come through one node, so that what it
-// remembers is what is stored, and a report need not be preceded by a read. Nothing rests on that: the statement that writes the rows looks
-// whether it is so (sqlRecalled), and where it is not, the transaction is rolled back and begins anew with a read.
+// memory caches queue rows as this process last committed them. A store's reports mostly come through one node. So the
+// cache is usually current, and a report needs no read first.
+//
+// Correctness does not depend on the cache. sqlRecalled checks the rows as it writes them. If one is stale, the
+// transaction rolls back and is retried with a read.
 type memory struct {
 	mu    sync.Mutex
-	epoch uint64                         // guarded by mu, as is what follows: the one in which the rows were committed
-	rows  map[shortline.StoreID]recalled // of stores that exist
-	last  time.Time                      // when a transaction was committed
-	doubt int                            // grows when a row was another one, up to maxDoubt, and shrinks when all were the same
-	read  int                            // how many commits read first, whatever is remembered
+	epoch uint64                         // the epoch of the rows; mu guards this and the fields below
+	rows  map[shortline.StoreID]recalled // only stores that exist
+	last  time.Time                      // the time of the last commit
+	doubt int                            // grows after a stale row, up to maxDoubt; shrinks after a success
+	read  int                            // how many of the next commits bypass the cache
 }
 
-// recalled is a row that was committed in a transaction that began after since.
+// recalled is a cached row. Its transaction began after since.
 type recalled struct {
 	row   *replication.PlanStore
 	since time.Time
@@ -32,14 +34,16 @@ type recalled struct {
 const (
 	maxRecalled = 50_000 // some 15 MB
 	maxDoubt    = 10
-	// recallWithin is how long after a commit nothing need be read. A transaction that is sent whole may have been committed where its connection breaks;
-	// after a silence the read tells first whether the server is still there.
+	// recallWithin is how long after a commit the cache may be used. If a transaction is sent whole and its connection
+	// breaks, the outcome is unknown. So after an idle spell, a read first shows whether the server is still there.
 	recallWithin = 100 * time.Millisecond
 )
 
-// take hands over the rows of the stores, if it has all of them. since is when the connection was known to be open: it is to the server as that
-// was then, and what was committed earlier may have been lost in a restore. epoch is the one to write in; 0: any. The rows belong to the caller, and
-// are forgotten unless keep gets them back.
+// take removes and returns the stores' rows, if all of them are cached. The caller owns them until it passes them to
+// keep. epoch is the epoch to write in (0: any).
+//
+// since is when the connection was known to be open. Older rows are not used, because the server may have lost them in
+// a restore before the connection was made.
 func (m *memory) take(
 	ids map[shortline.StoreID]bool, since time.Time, epoch uint64,
 ) (map[shortline.StoreID]*replication.PlanStore, uint64) {
@@ -65,7 +69,7 @@ func (m *memory) take(
 	return rows, m.epoch
 }
 
-// keep remembers the rows of a transaction that began after since and was committed in an epoch.
+// keep caches the rows of a transaction that began after since and committed in the given epoch.
 func (m *memory) keep(rows map[shortline.StoreID]*replication.PlanStore, since time.Time, epoch uint64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -79,7 +83,7 @@ func (m *memory) keep(rows map[shortline.StoreID]*replication.PlanStore, since t
 			continue
 		}
 		if len(m.rows) >= maxRecalled {
-			for other := range m.rows { // any
+			for other := range m.rows { // evict any row
 				delete(m.rows, other)
 				break
 			}
@@ -90,15 +94,15 @@ func (m *memory) keep(rows map[shortline.StoreID]*replication.PlanStore, since t
 	}
 }
 
-// forget is for when the server did not answer: it may not answer on other connections either.
+// forget clears the cache after the server did not answer. Other connections may be dead too.
 func (m *memory) forget() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.rows = nil
 }
 
-// judge is told whether rows that were taken were those that are stored. Where several nodes write the same stores by turns they often are not,
-// and each time costs a transaction: it pays as long as no more than a third of them are in vain.
+// judge records whether the taken rows were current. They are often stale if several nodes take turns on the same
+// stores, and each miss wastes a transaction. The cache pays off while at most a third of the attempts miss.
 func (m *memory) judge(same bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -110,27 +114,34 @@ func (m *memory) judge(same bool) {
 	m.read = 1<<m.doubt - 1
 }
 
-// errOutdated says that nothing was written, because something has to be read first.
+// errOutdated means that nothing was written, because the rows must be read first.
 var errOutdated = errors.New("other rows are stored than those that were written last")
 
-// sqlLockEpochSoon is sqlLockEpoch in a transaction that does not wait for others: whatever they hold is another row afterwards.
+// sqlLockEpochSoon is sqlLockEpoch with a short lock timeout. Waiting is pointless, because the holder of a row's lock
+// will make our cached copy stale.
 const sqlLockEpochSoon = "SELECT set_config('lock_timeout', '100ms', true), pg_advisory_xact_lock_shared($1)"
 
-// sqlRecalled writes queues of which the rows are remembered, and their changes. It fails (stateNotNumber) where one is another row by now, or the
-// epoch another one. Each change of a queue moves its rev on; what a report depends on beside that are the two columns that are compared too.
-const sqlRecalled = `WITH written AS (UPDATE queues q SET rev = u.rev, length = u.length, observed_at = u.observed_at, hour = u.hour, samples = u.samples,
+// sqlRecalled writes cached queues and their changes. It fails with stateNotNumber if a row or the epoch has changed.
+// Every change of a queue advances its rev. A report also depends on live and service_s, so these are compared too.
+const sqlRecalled = `WITH written AS (UPDATE queues q SET rev = u.rev, length = u.length, observed_at = u.observed_at,
+			hour = u.hour, samples = u.samples,
 		sum = u.sum, sumsq = u.sumsq, min = u.min, max = u.max, served = u.served, busy_ms = u.busy_ms
-		FROM unnest($3::text[], $4::float8[], $5::int8[], $6::int4[], $7::timestamptz[], $8::timestamptz[], $9::int8[], $10::int8[], $11::int8[],
+		FROM unnest($3::text[], $4::float8[], $5::int8[], $6::int4[], $7::timestamptz[], $8::timestamptz[],
+			$9::int8[], $10::int8[], $11::int8[],
 		$12::int8[], $13::int8[], $14::int8[], $15::int8[], $16::float8[], $17::int8[])
-		AS u(store, service_s, rev, length, observed_at, hour, samples, sum, sumsq, min, max, served, busy_ms, learned_s, n)
+		AS u(store, service_s, rev, length, observed_at,
+			hour, samples, sum, sumsq, min, max, served, busy_ms, learned_s, n)
 		WHERE q.store = u.store AND q.rev = u.rev - 1 AND q.live AND q.service_s = u.service_s
 		RETURNING u.n, q.store, q.rev, q.length, q.observed_at, u.learned_s),
 	told AS (INSERT INTO changes (id, epoch, committed_at, kind, rev, subject, length, observed_at, learned_s)
 		SELECT n, $1, $2, 3, rev, store, length, observed_at, NULLIF(learned_s, 0) FROM written RETURNING id)
 	SELECT CASE WHEN count(*) = cardinality($3) AND EXISTS (SELECT FROM control WHERE one AND epoch = $1) THEN 0
-		ELSE (count(*) || ' rows are as this node remembers them, not all, or the epoch is over: it reads them and tries again')::int END FROM told`
+		ELSE (count(*) ||
+			' rows are as this node remembers them, not all, or the epoch is over: it reads them and tries again')::int
+		END FROM told`
 
-// recall fills the plan from memory, and tells whether it could: it does so for reports alone. The connection has been open since the time given.
+// recall fills the plan from the cache and reports whether it could. It handles only reports. open is the result of
+// openSince.
 func (c *commit) recall(m *memory, w *wanted, open time.Time, epoch uint64) bool {
 	if len(w.bodies) > 0 || len(w.notes) > 0 || len(w.keys) > 0 {
 		return false
@@ -144,7 +155,7 @@ func (c *commit) recall(m *memory, w *wanted, open time.Time, epoch uint64) bool
 	return true
 }
 
-// openSince is a time since when the connection has been open.
+// openSince returns the earliest time at which the connection was known to be open.
 func openSince(conn *pgx.Conn) time.Time {
 	const key = "shortline.since"
 	data := conn.PgConn().CustomData()
@@ -156,8 +167,8 @@ func openSince(conn *pgx.Conn) time.Time {
 	return since
 }
 
-// remember is told how store ended. It keeps the rows of a transaction that was committed. Where rows from memory kept one from it, the error becomes
-// errOutdated.
+// remember takes the error of store. After a commit, it caches the rows. If using the cache made the transaction fail,
+// it returns errOutdated.
 func (c *commit) remember(m *memory, err error) error {
 	state := sqlState(err)
 	switch {
@@ -178,8 +189,8 @@ func (c *commit) remember(m *memory, err error) error {
 	return err
 }
 
-// queueRecalled queues a whole transaction but for its COMMIT. All rows have been updated. An idempotency key is taken to be new; where it is not, its
-// INSERT fails.
+// queueRecalled queues a whole transaction except its COMMIT. The plan must have updated all its rows. Idempotency keys
+// are assumed to be new. If one is not, its INSERT fails.
 func (c *commit) queueRecalled(q *pgx.Batch) error {
 	q.Queue(sqlBegin)
 	q.Queue(sqlLockEpochSoon, lockEpoch)
@@ -193,9 +204,8 @@ func (c *commit) queueRecalled(q *pgx.Batch) error {
 		u.add(r)
 		learned, places = append(learned, r.Queue.LearnedS), append(places, place[string(r.ID)])
 	}
-	q.Queue(sqlRecalled, int64(c.epoch), c.b.Now, u.ids, u.serviceS, u.revs, u.lengths, u.at, u.hours, u.samples,
-		u.sums, u.sumsq, u.min, u.max,
-		u.served, u.busy, learned, places)
+	q.Queue(sqlRecalled, int64(c.epoch), c.b.Now, u.ids, u.serviceS, u.revs, u.lengths, u.at, u.hours,
+		u.samples, u.sums, u.sumsq, u.min, u.max, u.served, u.busy, learned, places)
 	c.queueRollups(q)
 	return c.queueAnswers(q)
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// setUp gives each new session settings. They do not come with the connection, because poolers refuse to pass them on.
+// setUp applies settings to each new session. They are not startup parameters, because poolers refuse to forward those.
 func setUp(cc *connConfig, settings map[string]string) {
 	var sets []string
 	for _, name := range slices.Sorted(maps.Keys(settings)) {
@@ -34,7 +34,7 @@ var errTransactionPooler = errors.New(
 	"a pooler is there that gives each transaction another session: name the server itself, " +
 		"or let the pooler keep sessions (PgBouncer: pool_mode = session)")
 
-// keepsSessions looks whether what one connection sets is still there after another one has worked.
+// keepsSessions checks that one connection's setting survives a statement on another connection.
 func keepsSessions(ctx context.Context, one, other *pgconn.PgConn) error {
 	const name = "shortline.session"
 	mark := fmt.Sprint(rand.Uint64())

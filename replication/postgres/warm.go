@@ -10,20 +10,21 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
-// warmConns is how many connections for writes a node keeps open where its region is not the primary. warmEvery is how often they are
-// looked at: a server that was started again has closed them.
+// warmConns is how many write connections a node keeps open while its region is not the primary. warmEvery is how often
+// it checks them, because a server restart closes them.
 const (
 	warmConns = 4
 	warmEvery = 5 * time.Second
 )
 
-// ofReports are the statements by which reports of queues are committed.
-var ofReports = []string{sqlBegin, sqlLockEpoch, sqlControl, sqlLockRows, sqlAnswers, sqlUpdateQueues, sqlChanges,
-	sqlAddAnswers, sqlPosition, sqlCommit, sqlInsertLSN,
-	sqlLockEpochSoon, sqlRecalled}
+// ofReports lists the statements that commit queue reports.
+var ofReports = []string{
+	sqlBegin, sqlLockEpoch, sqlControl, sqlLockRows, sqlAnswers, sqlUpdateQueues, sqlChanges, sqlAddAnswers,
+	sqlPosition, sqlCommit, sqlInsertLSN, sqlLockEpochSoon, sqlRecalled,
+}
 
-// warm keeps connections ready for the moment at which the region becomes primary: a busy server takes longer to make one, and to read these
-// statements, than to commit, and every write would wait for it.
+// warm keeps connections ready in case the region becomes primary. On a busy server, connecting and preparing the
+// statements takes longer than a commit, and every write would wait for it.
 func (s *Store) warm(ctx context.Context) {
 	if _, err := s.cfg.Gate.Check(); err == nil || !s.cfg.Roams || s.fault(primary) != nil {
 		return
@@ -47,14 +48,14 @@ func (s *Store) warm(ctx context.Context) {
 	for _, c := range s.writes.AcquireAllIdle(ctx) {
 		take(c)
 	}
-	for len(good) < min(warmConns, s.cfg.WriteConns) { // those that were idle are held, so each is a new one
+	for len(good) < min(warmConns, s.cfg.WriteConns) { // we hold all idle connections, so each of these is new
 		if c, err := s.writes.Acquire(ctx); err != nil || !take(c) {
 			return
 		}
 	}
 }
 
-// prepareReports looks whether a connection answers, and has the server know the statements. One on which that fails is closed.
+// prepareReports pings a connection and prepares the statements on it. It closes the connection if that fails.
 func prepareReports(ctx context.Context, conn *pgx.Conn) error {
 	err := conn.Ping(ctx)
 	if known := conn.PgConn().CustomData(); err == nil && known[plannedKey] == nil {
@@ -67,11 +68,11 @@ func prepareReports(ctx context.Context, conn *pgx.Conn) error {
 	return err
 }
 
-// plannedKey marks connections on which the statements are known.
+// plannedKey marks connections that have prepared the statements.
 const plannedKey = "shortline planned"
 
-// plan prepares the statements and has the server plan those that it can explain. For that it reads what it has to know of the tables, which
-// takes longer than a commit; a standby would not run them.
+// plan prepares the statements and runs EXPLAIN on those that allow it, since a standby cannot execute them. That makes
+// the session load the tables' metadata, which takes longer than a commit.
 func plan(ctx context.Context, conn *pgx.Conn) error {
 	for _, sql := range ofReports {
 		s, err := conn.Prepare(ctx, sql, sql)
@@ -81,7 +82,7 @@ func plan(ctx context.Context, conn *pgx.Conn) error {
 		if sql == sqlBegin || sql == sqlCommit {
 			continue
 		}
-		args := []any{pgx.QueryExecModeDescribeExec} // it is not kept
+		args := []any{pgx.QueryExecModeDescribeExec} // do not cache this statement
 		for _, oid := range s.ParamOIDs {
 			var arg any
 			if t, ok := conn.TypeMap().TypeForOID(oid); ok {
