@@ -15,8 +15,8 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// loadSettings gives every flag of cmd that is not on the command line its value from the environment, else from the
-// file of --config, else leaves its default. The error is a *usageError that tells every wrong value and where it stands.
+// loadSettings fills the flags of cmd that the command line does not set. The environment comes first, then the file of
+// --config, then the default. The error is a *usageError that names every wrong value and its source.
 func (a *app) loadSettings(cmd *cobra.Command) error {
 	if !takesSettings(cmd) {
 		return nil
@@ -43,7 +43,7 @@ func (a *app) loadSettings(cmd *cobra.Command) error {
 	return nil
 }
 
-// takesSettings is false for commands that must work whatever the settings, or that tell what is wrong with them.
+// takesSettings is false for commands that must work with wrong settings, or that check the settings themselves.
 func takesSettings(cmd *cobra.Command) bool {
 	for c := cmd; c.HasParent(); c = c.Parent() {
 		if n := c.Name(); n == "completion" || n == "help" || n == "version" || n == "config" || n == "doctor" ||
@@ -67,9 +67,9 @@ type setting struct {
 	list   bool
 }
 
-// parseSettings reads a settings file: a flat YAML mapping with flag names as keys, and lists for flags that may be given
-// several times. A key that is not in known is an error, for it would silently do nothing. Flags of other commands are
-// fine: one file serves them all. Every fault is told at once.
+// parseSettings reads a settings file: a flat YAML mapping with flag names as keys, and lists for repeatable flags. A
+// key that is not in known is an error, because it would silently do nothing. Flags of other commands are allowed, so
+// one file serves them all. All faults are reported at once.
 func parseSettings(path string, data []byte, known map[string]bool) ([]setting, error) {
 	dec := yaml.NewDecoder(bytes.NewReader(data))
 	var doc yaml.Node
@@ -142,8 +142,7 @@ func oneSetting(name, where string, value *yaml.Node, known map[string]bool) (se
 	return s, nil
 }
 
-// applySettings sets the flags that are not set yet: from the environment, where an empty variable is as none, else from
-// the file.
+// applySettings fills unset flags from the environment, or else from the file. An empty variable counts as unset.
 func applySettings(flags *pflag.FlagSet, getenv func(string) string, file []setting) error {
 	fromFile := map[string]setting{}
 	for _, s := range file {
@@ -189,7 +188,7 @@ func ownMap(f *pflag.Flag, s setting) (setting, bool) {
 	return s, len(s.values) > 0
 }
 
-// envSetting reads a variable; for a flag that may be given several times it is a list with commas, quoted like CSV.
+// envSetting reads a variable. For a repeatable flag, the value is a comma-separated list, quoted like CSV.
 func envSetting(f *pflag.Flag, v string) (setting, error) {
 	s := setting{name: f.Name, where: envName(f.Name), values: []string{v}}
 	if _, many := f.Value.(pflag.SliceValue); many {
@@ -240,7 +239,7 @@ func valueError(f *pflag.Flag, v string, err error) error {
 	return fmt.Errorf("%q: %w", v, err)
 }
 
-// joinFaults makes one line of several faults, of which any may be nil.
+// joinFaults joins several errors into one line. It skips nil errors.
 func joinFaults(faults ...error) error {
 	err := errors.Join(faults...)
 	if err == nil {
@@ -249,7 +248,7 @@ func joinFaults(faults ...error) error {
 	return errors.New(strings.ReplaceAll(err.Error(), "\n", "; "))
 }
 
-// nearest returns the name that is most like s, or "" where none is like it.
+// nearest returns the name that is most similar to s, or "" if none is similar.
 func nearest(s string, names []string) string {
 	best, bestAt := "", max(2, len(s)/3)+1
 	for _, n := range names {
@@ -260,7 +259,7 @@ func nearest(s string, names []string) string {
 	return best
 }
 
-// editDistance is the number of bytes to insert, delete or replace to make b of a.
+// editDistance is the number of bytes to insert, delete or replace to turn a into b.
 func editDistance(a, b string) int {
 	row := make([]int, len(b)+1)
 	for j := range row {

@@ -58,7 +58,7 @@ func newConfigCommand(a *app) *cobra.Command {
 	return cmd
 }
 
-// subject is the command whose settings are looked at, with its settings once they are read.
+// subject is the command being checked. It holds the settings once they are read.
 type subject struct {
 	name   string
 	flags  []string // its flags as given
@@ -67,7 +67,7 @@ type subject struct {
 	db     dbSettings
 }
 
-// subject takes apart what "config check" and "doctor" are given.
+// subject parses the arguments of "config check" and "doctor".
 func (a *app) subject(cmd *cobra.Command, args []string, output string) (*subject, error) {
 	if err := checkOutput(cmd, output); err != nil {
 		return nil, err
@@ -146,7 +146,7 @@ func (s *subject) read(a *app) (found findings) {
 	return found
 }
 
-// strayVariables are variables named like settings that no command has.
+// strayVariables warns about SHORTLINE_ variables that no command knows.
 func (a *app) strayVariables(root *cobra.Command) (found findings) {
 	known, names := map[string]bool{}, []string{}
 	eachFlag(root, func(f *pflag.Flag) { known[envName(f.Name)], names = true, append(names, "shortline-"+f.Name) })
@@ -174,9 +174,9 @@ func (a *app) strayVariables(root *cobra.Command) (found findings) {
 var secretFlags = []string{"postgres", "postgres-replica", "postgres-owner", "cluster-key", "gossip-key",
 	"redis-password", "db-password", "db-writer-dsn"}
 
-// openSecrets tells of secrets on the command line, and in a settings file that everybody may read.
+// openSecrets warns about secrets on the command line, or in a settings file that others can read.
 func (s *subject) openSecrets(cmd *cobra.Command) (found findings) {
-	onLine := cmd.Flags().Lookup // what the line itself has is found by its text
+	onLine := cmd.Flags().Lookup // only says that the flag exists; s.flags says whether it was given
 	for _, name := range secretFlags {
 		if onLine(name) == nil {
 			continue
@@ -210,10 +210,10 @@ func (s *subject) openSecrets(cmd *cobra.Command) (found findings) {
 	return found
 }
 
-// far is an address that a process will want to reach.
+// far is an address with the setting that names it.
 type far struct{ setting, addr string }
 
-// addresses are those in the settings. Of UDP nothing can be said from here.
+// addresses returns the TCP addresses that the process will dial. UDP cannot be checked from here.
 func (s *subject) addresses() (out []far) {
 	add := func(setting string, addrs ...string) {
 		for _, a := range addrs {
@@ -250,7 +250,7 @@ func (s *subject) addresses() (out []far) {
 // reachWithin bounds one attempt to reach an address.
 const reachWithin = 2 * time.Second
 
-// reach says which addresses answer. One that does not is a warning: it may be started later.
+// reach reports which addresses answer. A silent one is only a warning, because its server may start later.
 func (s *subject) reach(ctx context.Context, found *findings) {
 	all := s.addresses()
 	errs := make([]error, len(all))

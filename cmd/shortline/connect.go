@@ -25,7 +25,7 @@ const (
 	defaultDataDir     = "shortline-data"
 )
 
-// target is which service a command talks to, and as whom.
+// target is the service that a command calls, and the key that it uses.
 type target struct {
 	app                *app
 	server, admin, key string
@@ -73,8 +73,7 @@ func (t *target) client(change func(*client.Config)) (*client.Client, error) {
 	return c, nil
 }
 
-// localKey returns the admin key that a node on this machine keeps in its data folder, or "". It is sent to this machine
-// only.
+// localKey returns the admin key from a local node's data folder, or "". The key is only used for a loopback server.
 func (t *target) localKey() string {
 	base := t.server
 	if t.forAdmin {
@@ -100,10 +99,10 @@ func isLoopback(host string) bool {
 	return host == "localhost" || net.ParseIP(host).IsLoopback()
 }
 
-// errInterrupted says that the user ended it.
+// errInterrupted means that the user stopped the command.
 var errInterrupted = errors.New("interrupted")
 
-// explain adds to an error of a call what to do about it.
+// explain adds advice to the error of a call.
 func (t *target) explain(err error) error {
 	var unreachable *client.UnreachableError
 	var p *client.Problem

@@ -71,7 +71,7 @@ func newControlBackupCommand(a *app) *cobra.Command {
 	return cmd
 }
 
-// writeNew writes a file that was not there, for its owner alone.
+// writeNew creates a file that only its owner can read. It fails if the file exists.
 func writeNew(path string, text []byte) error {
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {

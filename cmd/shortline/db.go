@@ -234,7 +234,7 @@ func (a *app) db(ctx context.Context, s *dbSettings) error {
 	return group.Wait()
 }
 
-// dbAdmin is what monitoring asks for: the agent lives, and the server is what it should be.
+// dbAdmin serves the agent's metrics and health. It is ready while the server is a primary or a standby.
 func dbAdmin(db regions.Database, registry *prometheus.Registry) http.Handler {
 	return node.Monitoring(registry, func(w http.ResponseWriter, r *http.Request) {
 		ctx, cancel := context.WithTimeout(r.Context(), 2*time.Second)

@@ -42,10 +42,10 @@ func newDoctorCommand(a *app) *cobra.Command {
 	return cmd
 }
 
-// lookWithin bounds all that is asked of one server.
+// lookWithin is the timeout for all checks of one server.
 const lookWithin = 10 * time.Second
 
-// examine does all checks. What depends on settings is left out where these cannot be read.
+// examine runs all checks. If the settings are invalid, it skips the checks that need them.
 func (a *app) examine(ctx context.Context, s *subject, admin string) findings {
 	found := s.read(a)
 	readable := found.count(fail) == 0
@@ -101,7 +101,7 @@ func (a *app) examine(ctx context.Context, s *subject, admin string) findings {
 	return found
 }
 
-// compareClock compares this machine's clock with that of another by the Date of an answer, which has whole seconds.
+// compareClock compares the local clock with a node's Date header, which has whole seconds.
 func compareClock(ctx context.Context, found *findings, admin string) {
 	ctx, cancel := context.WithTimeout(ctx, reachWithin)
 	defer cancel()

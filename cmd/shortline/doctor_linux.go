@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// kernelLimits reads the settings that connections depend on. What is not there is left out.
+// kernelLimits reads the kernel settings that limit connections. It skips missing ones.
 func kernelLimits() (limits []kernelLimit) {
 	for _, l := range []kernelLimit{
 		{name: "net.core.somaxconn", wanted: 1024, why: ": how many connections may wait to be taken"},
@@ -19,7 +19,7 @@ func kernelLimits() (limits []kernelLimit) {
 		if err != nil {
 			continue
 		}
-		if l.have, err = strconv.ParseInt(strings.TrimSpace(string(text)), 10, 64); err != nil { // greater than fits: enough
+		if l.have, err = strconv.ParseInt(strings.TrimSpace(string(text)), 10, 64); err != nil { // too large for int64
 			l.have = l.wanted
 		}
 		limits = append(limits, l)
@@ -27,14 +27,14 @@ func kernelLimits() (limits []kernelLimit) {
 	return limits
 }
 
-// Of adjtimex(2).
+// Constants of adjtimex(2).
 const (
 	timeError  = 5
 	staNano    = 0x2000
 	staUnsynch = 0x40
 )
 
-// clock asks the kernel whether somebody sets the clock.
+// clock asks the kernel whether the clock is synchronized.
 func clock(found *findings) {
 	var t syscall.Timex
 	state, err := syscall.Adjtimex(&t)

@@ -13,7 +13,7 @@ import (
 	"github.com/shortline/shortline/internal/node"
 )
 
-// files are the limits of open files of this process.
+// files holds this process's limits on open files.
 type files struct {
 	soft, hard uint64
 	err        error
@@ -42,7 +42,7 @@ func judgeFiles(found *findings, f files) {
 	}
 }
 
-// kernelLimit is one of Linux' settings with the least that is good.
+// kernelLimit is a Linux setting with its recommended minimum.
 type kernelLimit struct {
 	name   string
 	have   int64
@@ -61,7 +61,7 @@ func judgeKernel(found *findings, limits []kernelLimit) {
 	}
 }
 
-// Room on a disk below which the doctor warns, and below which a start makes no sense.
+// The doctor warns below littleRoom bytes of free disk space, and fails below noRoom.
 const (
 	littleRoom = 5 << 30
 	noRoom     = 512 << 20
@@ -100,7 +100,7 @@ func (s *subject) folders(found *findings) {
 	}
 }
 
-// existing is the folder itself, or the nearest above it that there is.
+// existing returns dir if it exists, or else its nearest existing parent.
 func existing(dir string) string {
 	abs, err := filepath.Abs(dir)
 	if err != nil {
@@ -124,7 +124,7 @@ func writable(dir string) error {
 	return os.Remove(f.Name())
 }
 
-// ports tries the addresses to listen on.
+// ports checks that the listen addresses are free.
 func (s *subject) ports(ctx context.Context, found *findings) {
 	listeners := []far{{"listen", s.serve.Listen}, {"http-listen", s.serve.PublicTLS.HTTP},
 		{"admin-listen", s.serve.AdminListen}, {"cluster-listen", s.serve.ClusterListen},

@@ -34,7 +34,7 @@ func judgeClock(found *findings, whose string, ahead, exact time.Duration) {
 		whose, off.Round(time.Millisecond), exact)
 }
 
-// judgePostgres tells what of a server's settings endangers data or speed.
+// judgePostgres reports server settings that put data or speed at risk.
 func judgePostgres(found *findings, setting string, f postgres.Facts, conns int) {
 	name := setting + " " + f.Addr
 	role := "primary"
@@ -138,7 +138,7 @@ func judgeRedis(found *findings, addr string, f rediscache.Facts) {
 	}
 }
 
-// certificates looks at the files of TLS in the settings.
+// certificates checks the TLS files that the settings name.
 func (s *subject) certificates(found *findings, now time.Time) {
 	id, deployment, region := s.serve.Identity, s.serve.Deployment, s.serve.Edge.Region
 	if s.name == "db" {

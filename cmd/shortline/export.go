@@ -103,7 +103,7 @@ func exportKindOf(name, format string) (k exportKind, err error) {
 	return k, nil
 }
 
-// sinceFlag is a moment, given as itself or as how long it is past.
+// sinceFlag is a point in time, given as a timestamp, a date or a duration before now.
 type sinceFlag struct{ time.Time }
 
 func (s *sinceFlag) Type() string { return "time" }
@@ -141,7 +141,7 @@ type exporter struct {
 	next    time.Time // for the next --changed-since
 }
 
-// toFile writes a file, which gets its name once it is whole.
+// toFile writes a file, which gets its final name only when it is complete.
 func (e *exporter) toFile(ctx context.Context, name string) error {
 	file, err := createOutput(name)
 	if err != nil {

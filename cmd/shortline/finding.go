@@ -16,7 +16,7 @@ const (
 	fail verdict = "FAIL"
 )
 
-// finding is what one check found, and where that is not well, what to do.
+// finding is the result of one check, with a fix if it found a problem.
 type finding struct {
 	Check   string  `json:"check"`
 	Verdict verdict `json:"verdict"`
@@ -24,7 +24,7 @@ type finding struct {
 	Fix     string  `json:"fix,omitempty"`
 }
 
-// findings are those of a whole look.
+// findings are the results of all checks.
 type findings []finding
 
 func (f *findings) add(check string, v verdict, fix, format string, args ...any) {
@@ -54,10 +54,10 @@ func (f findings) worst() verdict {
 	return fine
 }
 
-// errFindings ends a look that found a fault; what it is has been printed.
+// errFindings means that a check failed. The details are already printed.
 var errFindings = errors.New("what is marked FAIL has to be mended first")
 
-// tell prints the findings, and fails where one is a fault.
+// tell prints the findings, and returns errFindings if a check failed.
 func (a *app) tell(f findings, output string) error {
 	var err error
 	if output == "json" {

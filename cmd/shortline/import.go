@@ -67,13 +67,13 @@ stores that the file does not name stay as they are.`,
 			"and imported; with an ending .ndjson as JSON with line, id, errors and row")
 	to := newTarget(a, flags, true)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		memory.CollectAfter(6 << 20) // rows come and go by the thousand
+		memory.CollectAfter(6 << 20) // an import allocates many short-lived rows
 		read, err := o.readOptions(args[0])
 		if err != nil {
 			return usagef(cmd, "%w", err)
 		}
 		c, err := to.client(func(cfg *client.Config) {
-			cfg.Timeout = time.Minute // a busy server takes its time for a thousand rows
+			cfg.Timeout = time.Minute // a busy server is slow with a thousand rows
 			cfg.Attempts = 8          // and may restart meanwhile
 		})
 		if err != nil {
@@ -87,7 +87,7 @@ stores that the file does not name stay as they are.`,
 	return cmd
 }
 
-// readOptions says how to read the file. The error is wrong usage.
+// readOptions says how to read the file. An error means wrong usage.
 func (o importOptions) readOptions(name string) (storefile.Options, error) {
 	read := storefile.Options{Sheet: o.sheet, IDFrom: o.idFrom, KeepRaw: o.rejects != ""}
 	var err error
@@ -147,7 +147,7 @@ func (a *app) importFile(
 		return err
 	}
 	if !o.dryRun {
-		// Whether anybody is there is better known before the work than after it.
+		// Fail early if the server is unreachable.
 		var unreachable *client.UnreachableError
 		if err := quick(c, to).Healthy(ctx); errors.As(err, &unreachable) {
 			return to.explain(err)
@@ -174,7 +174,7 @@ func quick(c *client.Client, to *target) *client.Client {
 	return fast
 }
 
-// input is a file that is read, uncompressed, with a count of the bytes taken from it.
+// input reads a file, decompresses it, and counts the file's bytes.
 type input struct {
 	io.Reader
 	file io.Closer
@@ -200,7 +200,7 @@ func (c counted) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// openInput opens a file, or stdin for "-", and unpacks gzip by its first bytes, whatever the name.
+// openInput opens a file, or stdin for "-". It detects gzip by the first bytes, not by the name.
 func (a *app) openInput(ctx context.Context, name string) (*input, error) {
 	in := &input{}
 	var source io.Reader = &interruptible{ctx: ctx, r: a.stdin}
@@ -235,8 +235,8 @@ func (a *app) openInput(ctx context.Context, name string) (*input, error) {
 	return in, nil
 }
 
-// interruptible reads from what may never yield anything, until ctx ends. A read that is under way then is left behind;
-// it ends with the program at the latest.
+// interruptible wraps a reader that may block forever, and returns when ctx ends. A pending read is then abandoned. It
+// ends with the program at the latest.
 type interruptible struct {
 	ctx   context.Context
 	r     io.Reader

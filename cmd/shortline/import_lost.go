@@ -122,10 +122,11 @@ func (s *importLostSettings) wanted(c agent.LostChange) bool {
 	return len(s.stores) == 0 || c.Kind != "key" && slices.Contains(s.stores, c.ID)
 }
 
-// onlyNotes tells whether a change has nothing but notes of a line. They are not imported: what is usual is worked out anew, and a store may have opened since.
+// onlyNotes reports whether a change has only notes of a line. Notes are not imported: the usual line is computed
+// again, and a store may have reopened since.
 func onlyNotes(c agent.LostChange) bool { return c.Kind == "queue" && c.Rev == 0 }
 
-// lostCounts is what became of the changes in a file.
+// lostCounts counts the changes of a file by outcome.
 type lostCounts struct{ restored, settled, older, unchanged, gone, left int }
 
 func (a *app) importLost(ctx context.Context, s *importLostSettings, path string) error {
@@ -199,7 +200,7 @@ func (a *app) importLost(ctx context.Context, s *importLostSettings, path string
 	return printErr
 }
 
-// count adds what became of a write. An idempotency key that has another body now was used anew by its client.
+// count records the outcome of a write. An idempotency mismatch means that the client has reused the key.
 func (n *lostCounts) count(res replication.Result, w replication.Write) error {
 	switch {
 	case errors.Is(res.Err, replication.ErrIdempotencyMismatch), res.Replayed:
@@ -223,9 +224,9 @@ func (n *lostCounts) count(res replication.Result, w replication.Write) error {
 	return nil
 }
 
-// lostWrites makes the writes that bring a transaction's changes back: one for each request of a client of which all is known, with
-// its key, and one for what is left. The answer to a client that repeats its request has to have an item for each of
-// its own, so a request of which a part is not wanted goes without its key.
+// lostWrites returns the writes that restore a transaction. Each complete client request becomes one write with its
+// original idempotency key. Each remaining change becomes a write with a new key. A partly wanted request cannot keep
+// its key, because a replayed response needs a result for every item.
 func lostWrites(
 	tx agent.LostTransaction, wanted func(agent.LostChange) bool,
 ) (writes []replication.Write, left int, err error) {
@@ -266,7 +267,7 @@ func lostWrites(
 		if it == nil || done[i] {
 			continue
 		}
-		body, _ := json.Marshal(tx.Changes[i]) // of plain fields
+		body, _ := json.Marshal(tx.Changes[i]) // plain fields cannot fail
 		writes = append(writes, replication.Write{Items: []replication.Item{*it}, Idempotency: &replication.Idempotency{
 			Scope: "import-lost", Key: fmt.Sprintf("%d.%d.%d", tx.Epoch, tx.XID, i), BodyHash: sha256.Sum256(body),
 			TTL: 24 * time.Hour}})
@@ -274,7 +275,7 @@ func lostWrites(
 	return writes, left, nil
 }
 
-// lostItem makes a write of a change: the state that it left.
+// lostItem returns an item that restores the state after a change.
 func lostItem(c agent.LostChange) (it replication.Item, err error) {
 	switch c.Kind {
 	case "queue":

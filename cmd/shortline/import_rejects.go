@@ -47,7 +47,7 @@ func (r *rejectsFile) add(bad *storefile.RowError) error {
 	return r.explain(r.err)
 }
 
-// close gives the file its name, also when the import ended early: then it has the rows that were rejected until there.
+// close gives the file its final name. If the import ended early, the file has the rows rejected so far.
 func (r *rejectsFile) close() error {
 	if r == nil {
 		return nil

@@ -16,13 +16,13 @@ import (
 
 const (
 	chunkRows    = 1000
-	chunkBytes   = 1<<20 - 64<<10 // a row more may come on top, and all is still within 1 MiB
+	chunkBytes   = 1<<20 - 64<<10 // leaves room for one more row within 1 MiB
 	chunksAtOnce = 3
 	rejectsShown = 20
 	notesShown   = 5
 )
 
-// chunk is what one request carries. Its rows have a line of body each.
+// chunk is the content of one request. Each row is one line of body.
 type chunk struct {
 	body []byte
 	rows []sentRow
@@ -32,11 +32,11 @@ type sentRow struct {
 	start int    // in body
 	line  int    // of the file
 	id    string // to keep two rows of one store in their order
-	raw   []byte // as it came, where it is kept
+	raw   []byte // the original text, kept for --rejects
 }
 
-// add appends a row, in place of one of the same store: only the last of them counts. replaced tells whether there was
-// one.
+// add appends a row. If again is set, it removes an earlier row of the same store, because only the last counts.
+// replaced reports whether there was one.
 func (c *chunk) add(row *storefile.Row, again bool) (replaced bool, err error) {
 	id := string(row.Store.ID)
 	if i := slices.IndexFunc(c.rows, func(r sentRow) bool { return again && r.id == id }); i >= 0 {
@@ -61,16 +61,16 @@ func (c *chunk) remove(i int) {
 	}
 }
 
-// importer moves the rows of one file to the server. One goroutine reads, at most chunksAtOnce send; rows of one store
-// are applied in the order of the file, because a chunk waits while another one in flight has a store of its own.
+// importer sends the rows of one file to the server. One goroutine reads, and at most chunksAtOnce send. Rows of one
+// store are applied in file order, because a chunk waits for any chunk in flight that shares a store with it.
 type importer struct {
 	app      *app
 	in       *input
 	rows     *storefile.Reader
 	strict   bool
 	rejects  *rejectsFile
-	survey   storefile.Survey // of the goroutine that reads
-	good     int              // rows in it
+	survey   storefile.Survey // owned by the reading goroutine
+	good     int              // rows in survey
 	client   *client.Client
 	explain  func(error) error
 	progress progress
@@ -83,7 +83,7 @@ type importer struct {
 	err      error // why it stops
 }
 
-// importCounts is what became of the rows so far.
+// importCounts counts the rows so far by outcome.
 type importCounts struct {
 	imported, unchanged, rejected, unnamed int // unnamed: rejected by the server without saying which
 	line                                   int // read up to here
@@ -189,7 +189,7 @@ func (im *importer) claim(ctx context.Context, slots chan struct{}, c *chunk) bo
 			return false
 		}
 	}
-	if im.overlaps(c) { // rare: let everything in flight land
+	if im.overlaps(c) { // rare: wait for all chunks in flight
 		for i := range chunksAtOnce {
 			if !take() {
 				for range i {
@@ -233,7 +233,7 @@ func (im *importer) release(c *chunk) {
 	}
 }
 
-// send sends one chunk and counts what became of it.
+// send sends one chunk and counts the outcomes.
 func (im *importer) send(ctx context.Context, c *chunk) error {
 	answer, err := im.client.ImportBytes(ctx, client.NDJSON, c.body)
 	if err != nil {
@@ -263,7 +263,7 @@ func (im *importer) send(ctx context.Context, c *chunk) error {
 	return nil
 }
 
-// row is the row on a line of the body, from 1; the first for a line that is none.
+// row returns the row on a line of the body, counted from 1. It returns the first row if line is out of range.
 func (c *chunk) row(line int) sentRow {
 	if line < 1 || line > len(c.rows) {
 		return c.rows[0]
@@ -291,7 +291,7 @@ func (im *importer) so() importCounts {
 	return im.counts
 }
 
-// show moves the progress on.
+// show updates the progress display.
 func (im *importer) show() {
 	so := im.so()
 	im.progress.update(im.in.read.Load(), so.imported+so.unchanged+so.rejected+so.unnamed)
@@ -310,7 +310,7 @@ func (im *importer) reject(bad *storefile.RowError) error {
 	return err
 }
 
-// note shows what reading had to change in a row, for the first few.
+// note prints what the reader changed in a row, for the first few such rows.
 func (im *importer) note(row storefile.Row) {
 	if len(row.Notes) == 0 {
 		return

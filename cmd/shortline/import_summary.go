@@ -16,7 +16,7 @@ const (
 	linesShown   = 3
 )
 
-// finish says how it ended.
+// finish reports how the import ended.
 func (im *importer) finish(readErr error) error {
 	so, err := im.so(), im.failure()
 	im.sayMore(so)
@@ -39,7 +39,7 @@ func (im *importer) finish(readErr error) error {
 	return fmt.Errorf("stopped near line %d, at least %d rows are in: %w; %s", so.line, in, err, again)
 }
 
-// sayMore counts what was not shown row by row.
+// sayMore prints how many rejected rows and notes were not shown.
 func (im *importer) sayMore(so importCounts) {
 	if more := so.rejected - rejectsShown; more > 0 && im.rejects != nil {
 		im.say("and %d more rejected rows", more)
@@ -78,7 +78,7 @@ func (im *importer) summary(so importCounts) error {
 	return nil
 }
 
-// doubts says what looks wrong in the file as a whole, or was decided for its owner, each with what to do about it.
+// doubts prints what looks wrong in the whole file and what the reader guessed, each with a fix.
 func (im *importer) doubts() {
 	if sheet, others := im.rows.Sheets(); len(others) > 0 {
 		im.doubt(fmt.Sprintf("the sheet %q was read, not %s", sheet, shorten(others, columnsShown)), "--sheet NAME")
@@ -97,7 +97,7 @@ func (im *importer) doubts() {
 	}
 }
 
-// doubt says something with the flag that changes it; "" is none.
+// doubt prints a note, and the flag that fixes it unless flag is "".
 func (im *importer) doubt(what, flag string) {
 	if flag != "" {
 		what += " (" + flag + ")"
@@ -105,11 +105,11 @@ func (im *importer) doubt(what, flag string) {
 	im.say("note: %s", printable(what))
 }
 
-// flagFor names the flag that mends a finding. known is false where only an edit does.
+// flagFor returns the flag that fixes a finding. known is false if only editing the file helps.
 func (im *importer) flagFor(f storefile.Finding) (flag string, known bool) {
 	mapped := im.rows.Mapping()
 	missing := func(field string) (string, bool) {
-		// Where there is a column some rows have none, which may well be right. JSON in the form of the API has no columns.
+		// If the column exists, some rows just have no value, which may be right. The API's JSON has no columns.
 		if mapped[field] != "" || len(mapped) == 0 {
 			return "", true
 		}
@@ -134,7 +134,7 @@ func shellWord(s string) string {
 	return s
 }
 
-// whichRows names the first rows of a finding, unless most rows have it, and both rows of a repeated id.
+// whichRows names the first rows of a finding, unless it concerns most rows. For a duplicate id it names both rows.
 func (im *importer) whichRows(f storefile.Finding) string {
 	if f.Kind != storefile.DuplicateID && 2*f.Count > im.good {
 		return ""

@@ -134,7 +134,7 @@ connection counts when it is opened.`, Args: cobra.NoArgs}
 	return cmd
 }
 
-// parseExpiry reads "90d", "12h" or "2027-12-31", of which the whole day still counts, in UTC.
+// parseExpiry reads "90d", "12h" or "2027-12-31". A date means the end of that day in UTC.
 func parseExpiry(text string, now time.Time) (time.Time, error) {
 	at, err := time.Parse(time.DateOnly, text)
 	if err == nil {

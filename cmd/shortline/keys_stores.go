@@ -85,7 +85,7 @@ func (e *eachStore) run(cmd *cobra.Command, admin *target, spec client.KeySpec) 
 	return err
 }
 
-// chosenStores returns the stores with these ids, or all stores where there are none, in the order of their ids.
+// chosenStores returns the stores with these ids, sorted by id. Without ids it returns all stores.
 func chosenStores(ctx context.Context, c *client.Client, ids []shortline.StoreID) ([]shortline.Store, error) {
 	missing := map[shortline.StoreID]bool{}
 	for _, id := range ids {

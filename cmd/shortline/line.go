@@ -12,7 +12,8 @@ import (
 	"github.com/shortline/shortline/edge/client"
 )
 
-// queueLine says in one line what to expect at a store. What is old sounds old, what is not known is no short wait, and a closed store has no line.
+// queueLine describes a store's queue in one line. An old report shows its age, an unknown wait never looks short, and
+// a closed store has no line.
 func queueLine(q client.Queue, o client.Opening) string {
 	report := "no report"
 	if q.Reported() {
@@ -40,7 +41,7 @@ func queueLine(q client.Queue, o client.Opening) string {
 	return printable(fmt.Sprintf("%s: %s", q.ID, said))
 }
 
-// oldAfter is the age in seconds from which a length is said with its time, after what to expect now.
+// oldAfter is a report's age in seconds. From then on, the expected wait is printed before the length and its age.
 const oldAfter = 90
 
 func waitText(waitS, highS int) string {
@@ -57,7 +58,7 @@ func opensText(at *time.Time) string {
 	return ", opens " + shopTime(*at, time.Now())
 }
 
-// shopTime says a time that is not far on the clock that it has, which is the store's.
+// shopTime formats a near time in its own zone, which is the store's.
 func shopTime(at, now time.Time) string {
 	now = now.In(at.Location())
 	year, month, day := now.Date()
@@ -73,7 +74,7 @@ func shopTime(at, now time.Time) string {
 	return at.Format("2 Jan 15:04")
 }
 
-// openingOf asks whether the store is open where the queue does not tell why it has no wait; where nobody answers it is not known.
+// openingOf asks whether the store is open, if its queue has no known wait. It returns the zero value on an error.
 func openingOf(ctx context.Context, c *client.Client, q *client.Queue) client.Opening {
 	if q.Known() {
 		return client.Opening{}
@@ -113,7 +114,7 @@ func printQueueJSON(w io.Writer, q client.Queue, o client.Opening) error {
 	return printRaw(w, text)
 }
 
-// lineCells are what the table of nearby stores says of a line: LINE, WAIT, OPEN and UPDATED.
+// lineCells returns the columns LINE, WAIT, OPEN and UPDATED of the nearby table.
 func lineCells(s *client.NearbyStore) (line, wait, open, updated string) {
 	line, wait, open, updated = "-", "not known", openText(s.Open), "never"
 	if s.LastReport != nil {

@@ -1,8 +1,8 @@
-// Command shortline runs and uses Shortline: one binary with a node, and with everything that talks to one.
+// Command shortline is Shortline's one binary: the node, and all commands that talk to one.
 //
-// It promises that settings come from flags, the environment, a file and the defaults in this order for every command,
-// that errors are one line saying what failed, why, and what to do, and that the exit code is 0 for done, 1 for failed
-// and 2 for wrong usage. A node itself is made by internal/node.
+// Every command takes its settings from flags, the environment, a file and the defaults, in this order. An error is one
+// line that says what failed, why, and what to do. The exit code is 0 for success, 1 for failure and 2 for wrong usage.
+// Package internal/node builds the node itself.
 package main
 
 import (
@@ -16,7 +16,7 @@ import (
 	"runtime/debug"
 	"strings"
 	"syscall"
-	_ "time/tzdata" // stores are checked against it where the system has no time zones
+	_ "time/tzdata" // validates stores on systems without a time zone database
 
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
@@ -24,7 +24,7 @@ import (
 	"github.com/shortline/shortline/regions/failover"
 )
 
-// version is set by the linker in release builds; without it the build information of Go tells.
+// version is set by the linker in release builds. Other builds use Go's build information.
 var version string
 
 func main() {
@@ -50,14 +50,14 @@ type app struct {
 	version        string
 	environ        func() []string // nil: os.Environ
 	units          string          // where units have their settings; "": unitFolder
-	// deps changes what a controller works with; tests end and freeze it at its steps with it. It is nil in service.
+	// deps wraps the controller's dependencies, so tests can kill or freeze it at a step. It is nil in production.
 	deps func(failover.Deps) failover.Deps
-	// detailsBytes stands in for --details-cache; tests make it so small that details are forgotten all the time. It is 0 in service.
+	// detailsBytes overrides --details-cache, so tests can force constant evictions. It is 0 in production.
 	detailsBytes int
 }
 
-// run executes one command line. It returns a *usageError where the command line or a setting is wrong, and whatever
-// else went wrong as an error that reads well in one line.
+// run executes one command line. It returns a *usageError if the command line or a setting is wrong. Every error reads
+// well in one line.
 func run(
 	ctx context.Context, args []string, getenv func(string) string, stdin io.Reader, stdout, stderr io.Writer,
 ) error {
@@ -78,8 +78,8 @@ func (a *app) run(ctx context.Context, args []string) error {
 	return err
 }
 
-// finish completes the tree: every command tells when its own work begins, for what fails before is wrong usage, and a
-// command that only groups others refuses what it does not know.
+// finish completes the command tree. Each command sets started when its own work begins, because an earlier error means
+// wrong usage. A command that only groups others rejects unknown subcommands.
 func finish(cmd *cobra.Command, started *bool) {
 	for _, sub := range cmd.Commands() {
 		finish(sub, started)
@@ -96,7 +96,7 @@ func finish(cmd *cobra.Command, started *bool) {
 	}
 }
 
-// runGroup is what a command does that only groups others.
+// runGroup runs a command that only groups others.
 func runGroup(cmd *cobra.Command, args []string) error {
 	var names []string
 	for _, sub := range cmd.Commands() {

@@ -9,20 +9,20 @@ import (
 	"strings"
 )
 
-// outputFile is a file that a command writes. It has another name until it is whole, so that a program that reads the
-// folder never sees half of it, and so that a file may be read while its successor is written. What is no ordinary
-// file, such as a pipe, is written directly. Errors name the file.
+// outputFile is a file that a command writes. It has a temporary name until it is complete. So other programs never see
+// half of it, and the old file stays readable meanwhile. A special file, such as a pipe, is written directly. Errors
+// name the file.
 type outputFile struct {
 	name   string
 	file   *os.File
-	target string // what the file is called in the end; "" where it is already
+	target string // the final name; "" if the file is written directly
 }
 
 func createOutput(name string) (*outputFile, error) {
 	out := &outputFile{name: name}
 	target, err := filepath.EvalSymlinks(name)
 	if err != nil {
-		target = name // it is yet to be
+		target = name // it does not exist yet
 	}
 	perm := fs.FileMode(0o666)
 	info, err := os.Stat(name)
@@ -34,7 +34,7 @@ func createOutput(name string) (*outputFile, error) {
 		return out, out.explain(err)
 	case err == nil:
 		perm = info.Mode().Perm()
-		old, err := os.OpenFile(target, os.O_WRONLY, 0) // whoever must not write it must not replace it
+		old, err := os.OpenFile(target, os.O_WRONLY, 0) // replacing a file needs permission to write it
 		if err != nil {
 			return nil, out.explain(err)
 		}
@@ -58,7 +58,7 @@ func (o *outputFile) Write(b []byte) (int, error) {
 	return n, o.explain(err)
 }
 
-// close gives the file its name where the work ended well, and removes it otherwise: what had the name before stays.
+// close renames the file to its target if whole is true. Otherwise it removes the file, and an older target stays.
 func (o *outputFile) close(whole bool) error {
 	if o.target == "" {
 		return o.explain(o.file.Close())
@@ -72,7 +72,7 @@ func (o *outputFile) close(whole bool) error {
 		err = os.Rename(o.file.Name(), o.target)
 	}
 	if !whole || err != nil {
-		_ = os.Remove(o.file.Name()) // what is more to be said of it than err
+		_ = os.Remove(o.file.Name()) // best effort: err matters more
 	}
 	return o.explain(err)
 }

@@ -32,7 +32,7 @@ own: shortline plan --print-prices > prices.yaml, edit, and --prices prices.yaml
 GiB is 2^30 bytes (memory, volumes), GB is 10^9 bytes (networks, buckets), and Mbit/s
 are 10^6 bits a second. A year has 365 days, so 99 % is 3.65 days of a year.`
 
-// planFlags are what is given on the command line, over a preset.
+// planFlags are the flags of plan. They override a preset.
 type planFlags struct {
 	preset, prices, output string
 	in                     plan.Input
@@ -124,7 +124,7 @@ func (p *planFlags) compute(cmd *cobra.Command) (*plan.Plan, error) {
 	return plan.New(in, figures, prices)
 }
 
-// input is the preset with what was given over it.
+// input returns the preset with the flags applied.
 func (p *planFlags) input(flags *pflag.FlagSet) (plan.Input, error) {
 	in, err := plan.Preset(p.preset)
 	if err != nil {
@@ -198,7 +198,7 @@ func printCapacity(a *app, p *plan.Plan, explain bool) error {
 	return nil
 }
 
-// machineOf says in which machine a section is done.
+// machineOf names the machine type of a section.
 func machineOf(p *plan.Plan, section string) string {
 	name := map[string]string{
 		"Edge nodes": p.Machines.Node, "Redis Cluster": p.Machines.Redis, "PostgreSQL": p.Machines.Database,

@@ -53,7 +53,7 @@ type planetSettings struct {
 	streets  string
 	simulate bool
 	rate     float64
-	sized    [2]bool // --regions and --nodes were given, so that a planet that was kept has to have them
+	sized    [2]bool // whether --regions and --nodes were given; a kept planet must then match them
 }
 
 func newPlanetCommand(a *app) *cobra.Command {
@@ -127,7 +127,7 @@ func (a *app) planet(ctx context.Context, s *planetSettings) (err error) {
 		s.o.NodeArgs = append(s.o.NodeArgs, "--map", file)
 	}
 	var stores []shortline.Store
-	if s.simulate || s.o.Stores != "" { // a file that cannot be read had better be known now
+	if s.simulate || s.o.Stores != "" { // fail early on an unreadable file
 		if stores, err = a.planetStores(ctx, s.o.Stores); err != nil {
 			return err
 		}
@@ -167,7 +167,7 @@ func (a *app) planet(ctx context.Context, s *planetSettings) (err error) {
 	return g.Wait()
 }
 
-// planetStores are the stores that a planet has, as far as rows can be read.
+// planetStores returns the stores of a planet. It skips bad rows.
 func (a *app) planetStores(ctx context.Context, file string) ([]shortline.Store, error) {
 	if file == "" {
 		return demo.Stores()
@@ -201,7 +201,7 @@ func (a *app) planetStores(ctx context.Context, file string) ([]shortline.Store,
 	}
 }
 
-// simulatePlanet moves the queues through the nodes of all regions, in turn, so that it goes on while any of them lives.
+// simulatePlanet sends simulated reports to all nodes in turn, so it continues while any region is up.
 func (a *app) simulatePlanet(ctx context.Context, p *planet.Planet, s *planetSettings, stores []shortline.Store) error {
 	var clients []*client.Client
 	for _, n := range p.Nodes() {
@@ -261,7 +261,7 @@ func printPlanet(w io.Writer, p *planet.Planet, keep bool) {
 	}
 }
 
-// suggestPlanet tells newcomers what to try, ready to be pasted: ask, move the primary, and kill the region that takes writes.
+// suggestPlanet prints commands for newcomers to paste: search, kill the first region, and list the regions.
 func suggestPlanet(w io.Writer, p *planet.Planet) {
 	first, last := p.Regions()[0], p.Regions()[len(p.Regions())-1]
 	kill := "kill -9"

@@ -21,8 +21,8 @@ import (
 	"github.com/shortline/shortline/regions"
 )
 
-// TestPlanetObserved holds what is written about metrics against what the processes of two regions and a witness tell. With
-// SHORTLINE_TEST_UPDATE=1 it writes the table of docs/metrics.md anew.
+// TestPlanetObserved compares pages, rules and dashboards with the metrics of two regions and a witness. With
+// SHORTLINE_TEST_UPDATE=1 it rewrites the table of docs/metrics.md.
 func TestPlanetObserved(t *testing.T) {
 	collector := newOTLPReceiver(t)
 	w := startWorld(t, 4,
@@ -55,7 +55,7 @@ func TestPlanetObserved(t *testing.T) {
 	}
 }
 
-// emptyGeoIP makes a database of no place.
+// emptyGeoIP writes an empty GeoIP database.
 func emptyGeoIP(t *testing.T) string {
 	t.Helper()
 	db, err := mmdbwriter.New(mmdbwriter.Options{
@@ -86,16 +86,16 @@ func writtenGeoIP(t *testing.T, db *mmdbwriter.Tree) string {
 
 // toldMetric is one metric as the page describes it.
 type toldMetric struct {
-	kind   string // of Prometheus
+	kind   string // the Prometheus type
 	labels []string
 	help   string
-	by     []string        // which kinds of processes tell it
-	values map[string]bool // "label=value" as told; nil: not known
+	by     []string        // the kinds of processes that export it
+	values map[string]bool // each "label=value" seen; nil if unknown
 }
 
 type told map[string]*toldMetric
 
-// rareMetrics are told only where there is something to tell, which a test cannot bring about in a minute.
+// rareMetrics appear only with data that a test cannot produce in a minute.
 var rareMetrics = told{
 	"shortline_forecast_error_people": {"gauge", []string{"forecast", "horizon_hours"},
 		"Mean absolute error of hourly forecasts, by horizon and by who forecasts: the model, " +
@@ -172,7 +172,7 @@ func (w *world) scrape(url string) map[string]*dto.MetricFamily {
 const metricsPage, metricsTable = "../../docs/metrics.md", "| name | type | labels | told by | meaning | alerts |\n" +
 	"|---|---|---|---|---|---|\n"
 
-// testMetricsPage compares the page with what is told, both ways: the lines must be the same.
+// testMetricsPage checks that the page lists exactly the metrics that the processes export.
 func (w *world) testMetricsPage(told told) {
 	text, err := os.ReadFile(metricsPage)
 	w.check(err)

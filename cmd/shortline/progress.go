@@ -11,13 +11,13 @@ import (
 	"github.com/vbauerster/mpb/v8/decor"
 )
 
-// progress shows how far an import is. It is safe for concurrent use; after close only nothing may be called.
+// progress shows how far an import is. It is safe for concurrent use. No method may be called after close.
 type progress interface {
-	// update says how many bytes of the file were read and what became known of how many rows.
+	// update sets the number of bytes read and of rows finished.
 	update(read int64, rows int)
 	// say shows a line of its own.
 	say(line string)
-	// close leaves the last state standing.
+	// close leaves the last state on the screen.
 	close(done bool)
 }
 

@@ -95,10 +95,10 @@ func clampedNote(clamped bool) string {
 	return ""
 }
 
-// reportKinds is what can stand after the ID of queue set.
+// reportKinds lists what may follow the ID of queue set.
 const reportKinds = "a number of people such as 7, a wait such as 15m, unknown, closed or open"
 
-// lineReport is what the arguments of queue set say: an update, or that the store is closed for the rest of its day.
+// lineReport holds the arguments of queue set: an update, or that the store is closed for the rest of its day.
 type lineReport struct {
 	shortline.QueueUpdate
 	closedToday bool
@@ -133,7 +133,7 @@ func parseReport(args []string, withDelta bool, delta int, observed string, now 
 	return r, r.Validate()
 }
 
-// say reads what stands after the ID.
+// say parses the arguments after the ID.
 func (r *lineReport) say(what string, rest []string, now time.Time) error {
 	if len(rest) > 0 && what != "closed" {
 		return fmt.Errorf("%q is one thing too many; a time may follow closed alone", rest[0])
@@ -292,8 +292,8 @@ func (w *watch) holdsBack(i int, q client.Queue) bool {
 	return false
 }
 
-// run polls until ctx ends, which is no error. What fails in the first round is an error; later the watch goes on, and
-// says so once.
+// run polls until ctx ends, and then returns nil. A failure in the first round is an error. Later, a temporary failure
+// is reported once, and the watch continues.
 func (w *watch) run(ctx context.Context, interval time.Duration) error {
 	for {
 		err := w.round(ctx)
@@ -315,7 +315,7 @@ func (w *watch) run(ctx context.Context, interval time.Duration) error {
 		if p, ok := errors.AsType[*client.Problem](err); ok {
 			wait = max(wait, p.RetryAfter)
 		}
-		pause := time.NewTimer(wait + rand.N(interval/5+1)) // not all watchers at the same moment
+		pause := time.NewTimer(wait + rand.N(interval/5+1)) // jitter spreads the watchers
 		select {
 		case <-ctx.Done():
 			pause.Stop()
@@ -325,7 +325,7 @@ func (w *watch) run(ctx context.Context, interval time.Duration) error {
 	}
 }
 
-// isFinal tells errors that asking again will not mend.
+// isFinal reports whether a retry is useless.
 func isFinal(err error) bool {
 	var p *client.Problem
 	return errors.As(err, &p) && p.Status < 500 && p.Status != 429 || errors.Is(err, errOutput)
@@ -355,7 +355,7 @@ func (w *watch) round(ctx context.Context) error {
 	for i, answer := range answers {
 		q := answer.Queue
 		q.AgeS = 0                        // it changes all the time
-		if !w.asJSON && q.WaitHighS > 0 { // and so do the seconds of a wait, which nobody is told
+		if !w.asJSON && q.WaitHighS > 0 { // so do the seconds of a wait, which are not printed
 			q.WaitS, q.WaitLowS, q.WaitHighS = wholeMinutes(q.WaitS), 0, wholeMinutes(q.WaitHighS)
 		}
 		if w.holdsBack(i, q) || w.seen && q == w.last[i] {

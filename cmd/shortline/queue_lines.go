@@ -20,7 +20,7 @@ const (
 	reportSeparators = " \t,;"
 )
 
-// inputLine is one line of "queue report": an update, or why it is none.
+// inputLine is one line of "queue report": an update or a parse error.
 type inputLine struct {
 	number int64
 	read   time.Time
@@ -71,8 +71,8 @@ func (l *inputLine) parse(text string) {
 	l.update = update
 }
 
-// parseLine reads "ID VALUE [TIME]", a JSON object, or "ID OBJECT". Of an ID with slashes, which is an MQTT topic, the
-// last part counts.
+// parseLine reads "ID VALUE [TIME]", a JSON object, or "ID OBJECT". An ID with slashes is an MQTT topic, and its last
+// part counts.
 func parseLine(text string) (u shortline.QueueUpdate, err error) {
 	if end := strings.IndexAny(text, reportSeparators); end >= 0 && text[0] != '{' {
 		u.ID = shortline.StoreID(text[strings.LastIndexByte(text[:end], '/')+1 : end])
@@ -125,8 +125,8 @@ func parseLineTime(text string) (time.Time, error) {
 	return time.Time{}, fmt.Errorf("%.40q is not a time such as 2026-11-23T09:00:00Z or 1795424400", text)
 }
 
-// parseLineObject reads the members of the API and ignores others, for sensors add their own. An id before the object
-// wins over one in it.
+// parseLineObject reads the API's fields and ignores others, because sensors add their own. An id before the object
+// overrides one inside it.
 func parseLineObject(u *shortline.QueueUpdate, text string) (err error) {
 	var o struct {
 		ID         json.RawMessage `json:"id"`

@@ -164,7 +164,7 @@ func (r *reporter) skip(line *inputLine, why string) {
 	_, _ = fmt.Fprintf(r.stderr, "line %d: %s\n", line.number, printable(why))
 }
 
-// rest tells which lines a run that ended early has left.
+// rest says which lines were not reported when a run ended early.
 func (r *reporter) rest() string {
 	if r.sent > r.done {
 		return fmt.Sprintf("lines %d to %d may have arrived, later ones were not sent", r.done+1, r.sent)

@@ -89,7 +89,7 @@ type verbSpec struct {
 	arg, to          bool // its region is an argument, or --to
 }
 
-// verbRun is a verb as it was asked for.
+// verbRun is one run of a verb, with its flags.
 type verbRun struct {
 	verbSpec
 	a                        *app
@@ -99,8 +99,8 @@ type verbRun struct {
 	force                    []string
 	dryRun, yes, wait, lossy bool
 	timeout                  time.Duration
-	plan                     regions.Plan // what it was to do when it began
-	server                   int          // the process of the database that is to be rebuilt, and whether it is seen to be
+	plan                     regions.Plan // from the dry run
+	server                   int          // PID of the database before a rebuild
 	rebuilding               bool
 }
 
@@ -173,7 +173,7 @@ func (r *verbRun) check(cmd *cobra.Command) error {
 
 func joinRules(rules []regions.Rule) string { return strings.Join(as[string](rules), ", ") }
 
-// path and body of the request.
+// request returns the path and body of the request.
 func (r *verbRun) request(dryRun bool) (string, map[string]any) {
 	body := map[string]any{}
 	set := func(name string, value any, on bool) {
@@ -193,7 +193,7 @@ func (r *verbRun) request(dryRun bool) (string, map[string]any) {
 	return string(r.verb), body
 }
 
-// run asks what would happen, shows it, asks, acts, and waits.
+// run gets the plan, shows it, asks for confirmation, acts, and waits.
 func (r *verbRun) run(ctx context.Context) error {
 	c, err := r.target.client(nil)
 	if err != nil {
@@ -256,7 +256,7 @@ func (r *verbRun) say(format string, args ...any) error {
 	return err
 }
 
-// refusedBy is the error for a verb that rules speak against, nil where none does.
+// refusedBy returns an error with the rules that block a verb, or nil if it is accepted.
 func refusedBy(out regions.Outcome) error {
 	if out.Accepted {
 		return nil
@@ -272,7 +272,7 @@ func refusedBy(out regions.Outcome) error {
 	return errors.New(printable(strings.Join(text, "; ")))
 }
 
-// ask has people confirm. What is forced needs the region's name, with --yes as well.
+// ask gets the user's confirmation. A forced verb needs the region's name, even with --yes.
 func (r *verbRun) ask(plan regions.Outcome) error {
 	forced := len(r.force) > 0 || r.lossy
 	if forced && r.confirm != "" && r.confirm != r.region {
@@ -309,7 +309,7 @@ func (r *verbRun) ask(plan regions.Outcome) error {
 	return nil
 }
 
-// await waits for the end of what was begun.
+// await waits until the verb has finished.
 func (r *verbRun) await(ctx context.Context, c *client.Client, out regions.Outcome, raw []byte) error {
 	said := ""
 	for {
@@ -351,7 +351,7 @@ func (r *verbRun) within(cluster regions.Cluster) regions.ClusterRegion {
 	return cluster.Regions[i]
 }
 
-// progress is how far it has come, in words that change now and then.
+// progress describes the current step. The text is coarse, so it changes rarely.
 func (r *verbRun) progress(cluster regions.Cluster) string {
 	if op := cluster.Operation; op != nil {
 		return string(op.Step)
@@ -367,7 +367,7 @@ func (r *verbRun) progress(cluster regions.Cluster) string {
 	return ""
 }
 
-// done tells whether a verb has come to its end, and the entry of the history that says which.
+// done reports whether the verb has finished. For a move of the primary it also returns the history entry.
 func (r *verbRun) done(
 	ctx context.Context, c *client.Client, out regions.Outcome, cluster regions.Cluster,
 ) (bool, *regions.Entry) {
@@ -399,11 +399,11 @@ func (r *verbRun) done(
 	return true, nil
 }
 
-// finish says what became of it. An operation that ended elsewhere than it was meant to is an error.
+// finish prints the outcome. It returns an error if another region than the target became primary.
 func (r *verbRun) finish(end *regions.Entry) error {
 	if end == nil {
 		text := r.name() + ": done"
-		if r.verb != regions.VerbDrain && r.verb != regions.VerbRebuild { // whose plan is what has happened meanwhile
+		if r.verb != regions.VerbDrain && r.verb != regions.VerbRebuild { // their plans are out of date by now
 			text = strings.Join(append([]string{text}, r.plan.Steps...), "\n  ")
 		}
 		return r.say("%s", mapLines(text))
@@ -443,7 +443,7 @@ func newRegionExplainCommand(a *app) *cobra.Command {
 	})
 }
 
-// history is the answer that has it, newest first.
+// history is the admin API's response, newest entry first.
 type history struct {
 	History []regions.Entry `json:"history"`
 }
@@ -456,7 +456,7 @@ func newRegionHistoryCommand(a *app) *cobra.Command {
 	})
 }
 
-// show makes a command read what is at a path of the admin API, and print it. The command's argument is the region in the path.
+// show makes cmd fetch a path of the admin API and print it. The command's argument is the region in the path.
 func show[T any](a *app, cmd *cobra.Command, path string, table func(T) error) *cobra.Command {
 	var output string
 	to := newAdminTarget(a, cmd.Flags())
@@ -551,7 +551,7 @@ func byteCount(n int64) string {
 	return fmt.Sprintf("%.1f GiB", float64(n)/(1<<30))
 }
 
-// printCluster is region list.
+// printCluster prints the output of region list.
 func printCluster(w io.Writer, c regions.Cluster, width int, bold func(string) string) error {
 	if c.Stopped != nil {
 		first, rest, _ := strings.Cut(mapLines(stoppedText(c.Stopped)), "\n")
@@ -615,7 +615,7 @@ func stoppedText(s *regions.Stopped) string {
 	return fmt.Sprintf("NOBODY CAN WRITE%s: %s\n  next: %s\n", since, s.Why, s.Next)
 }
 
-// clusterText is what stands below the table.
+// clusterText is the text below the table.
 func clusterText(c regions.Cluster) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "\n%s: epoch %d, durability %s", c.Cluster, c.PrimaryEpoch, c.Durability.Mode)
@@ -693,7 +693,7 @@ func printExplanation(w io.Writer, e regions.Explanation, bold func(string) stri
 	return err
 }
 
-// printHistory is region history; evidence says whether what each entry rests on stands below it.
+// printHistory prints the output of region history. If evidence is set, each entry's evidence follows it.
 func printHistory(w io.Writer, entries []regions.Entry, evidence bool, width int, bold func(string) string) error {
 	t := table{head: []string{"WHY", "WHEN", "EVENT", "WHAT", "EPOCH", "PAUSE", "BY"},
 		right: []bool{false, false, false, false, true, true, false}}
@@ -719,7 +719,7 @@ func printHistory(w io.Writer, entries []regions.Entry, evidence bool, width int
 	return t.print(w, width, bold)
 }
 
-// printEntry tells one operation with its steps.
+// printEntry prints one operation with its steps.
 func printEntry(w io.Writer, e regions.Entry) error {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s from %s to %s in epoch %d: writes waited for %.2f s\n",

@@ -87,7 +87,8 @@ func (r *settingsRun) run(ctx context.Context) error {
 		case answered(err, http.StatusNotFound):
 			return errors.New("this node is of an older version, which changes no settings: upgrade it, " +
 				"or name another one as --admin-server")
-		case err != nil && !answered(err, http.StatusServiceUnavailable, http.StatusGatewayTimeout): // those pass by themselves
+		// both are temporary
+		case err != nil && !answered(err, http.StatusServiceUnavailable, http.StatusGatewayTimeout):
 			return r.target.explain(err)
 		case err != nil:
 			said = r.say(said, "the control plane has no leader")
@@ -123,7 +124,7 @@ func answered(err error, statuses ...int) bool {
 	return errors.As(err, &p) && slices.Contains(statuses, p.Status)
 }
 
-// say tells what is new on the way.
+// say prints a progress line if it differs from the last one.
 func (r *settingsRun) say(said, text string) string {
 	if text != said {
 		_, _ = fmt.Fprintf(r.a.stderr, "… %s\n", printable(text))

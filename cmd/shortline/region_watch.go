@@ -52,7 +52,7 @@ each change of what matters instead.`,
 	return cmd
 }
 
-// regionWatch asks again and again, and shows what it hears.
+// regionWatch polls the admin API and shows the regions.
 type regionWatch struct {
 	client   *client.Client
 	app      *app
@@ -79,7 +79,7 @@ func (w *regionWatch) look(ctx context.Context) (s seen) {
 	return s
 }
 
-// rest waits for the next look, or less where the screen changed its size.
+// rest waits for the next poll. It returns early if the screen is resized.
 func (w *regionWatch) rest(ctx context.Context, resized func() bool) bool {
 	for end := time.Now().Add(w.interval); ; {
 		left := time.Until(end)
@@ -121,7 +121,7 @@ func (w *regionWatch) lines(ctx context.Context) error {
 	}
 }
 
-// summary is what matters, in one line without what moves all the time.
+// summary describes the regions in one line, without values that change all the time.
 func summary(s seen) string {
 	if s.err != nil {
 		return "no answer: " + s.err.Error()
@@ -154,7 +154,7 @@ func summary(s seen) string {
 	return strings.Join(parts, "; ")
 }
 
-// screen draws the whole screen, on the terminal's other one, and leaves the first as it was.
+// screen draws on the terminal's alternate screen, so the main screen stays unchanged.
 func (w *regionWatch) screen(ctx context.Context) (err error) {
 	out := w.app.stdout.(*os.File) // it is a terminal
 	if _, err := io.WriteString(out, "\x1b[?1049h\x1b[?25l"); err != nil {
@@ -191,7 +191,7 @@ func size(f *os.File) (width, height int) {
 	return width, height
 }
 
-// frame is one picture: no line is longer or more than the screen holds.
+// frame renders one screen, cut to width and height.
 func frame(s seen, width, height int, bold func(string) string, now time.Time) []byte {
 	var b bytes.Buffer
 	fmt.Fprintf(&b, "%s\n\n",
@@ -199,7 +199,7 @@ func frame(s seen, width, height int, bold func(string) string, now time.Time) [
 	if s.err != nil {
 		fmt.Fprintf(&b, "no answer: %s\n", printable(s.err.Error()))
 	} else {
-		_ = printCluster(&b, s.cluster, width, bold) // a buffer takes everything
+		_ = printCluster(&b, s.cluster, width, bold) // writes to a buffer cannot fail
 		if op := s.cluster.Operation; op != nil {
 			b.WriteString("\n")
 			for _, m := range op.Marks {
@@ -214,7 +214,7 @@ func frame(s seen, width, height int, bold func(string) string, now time.Time) [
 	var out bytes.Buffer
 	out.WriteString("\x1b[H")
 	for i, line := range lines {
-		if !strings.Contains(line, "\x1b") { // what is bold is short or was cut already
+		if !strings.Contains(line, "\x1b") { // bold lines are short or already cut
 			line = runewidth.Truncate(line, width, "…")
 		}
 		out.WriteString(line + "\x1b[K")

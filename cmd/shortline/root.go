@@ -35,7 +35,7 @@ func newRootCommand(a *app) *cobra.Command {
 		Long:          rootHelp,
 		SilenceErrors: true,
 		SilenceUsage:  true,
-		// Commands below must not have a PersistentPreRun of their own: it would take the place of this one.
+		// Subcommands must not have their own PersistentPreRun: it would replace this one.
 		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error { return a.loadSettings(cmd) },
 	}
 	root.SetIn(a.stdin)
@@ -84,12 +84,12 @@ func newVersionCommand(a *app) *cobra.Command {
 	}
 }
 
-// negative is how an argument begins that looks like a flag but is a number or a place: "-1", "-33.87,151.21". No flag
-// begins with a digit.
+// negative matches arguments that look like flags but are numbers or places: "-1", "-33.87,151.21". No flag begins with
+// a digit.
 var negative = regexp.MustCompile(`^-\.?[0-9]`)
 
-// shieldNegatives puts a blank before arguments that are negative numbers or places in the south, so that they are not
-// taken for flags; whoever reads an argument trims it. The value of a flag and what follows "--" stay as they are.
+// shieldNegatives puts a space before negative numbers and southern places, so they are not parsed as flags. Commands
+// must trim their arguments. Flag values and everything after "--" stay unchanged.
 func shieldNegatives(root *cobra.Command, args []string) []string {
 	out := make([]string, len(args))
 	for i, arg := range args {

@@ -82,7 +82,7 @@ func printRoute(a *app, answer *client.RouteAnswer) error {
 	return t.print(a.stdout, terminalWidth(a.stdout), a.bold)
 }
 
-// exports are the forms that the regions can be written in for others' DNS.
+// exports are the output formats for other DNS servers.
 var exports = map[string]func(w io.Writer, zone string, rs []client.RegionInfo) error{
 	"gdnsd": exportGdnsd, "powerdns": exportPowerDNS, "route53": exportRoute53,
 }
@@ -133,7 +133,7 @@ gdnsd's geoip plugin, LUA records of PowerDNS, or a change batch for Amazon Rout
 	return cmd
 }
 
-// addrsOf are the addresses of a region's nodes, of one kind. One that nodes share is there once: Route 53 refuses it twice.
+// addrsOf returns the IPv4 or IPv6 addresses of a region's nodes. It removes duplicates, which Route 53 refuses.
 func addrsOf(r client.RegionInfo, six bool) []string {
 	var out []string
 	for _, n := range r.Nodes {
@@ -154,7 +154,7 @@ func addrsOf(r client.RegionInfo, six bool) []string {
 func exportGdnsd(w io.Writer, zone string, rs []client.RegionInfo) error {
 	port, https := apiPort(rs)
 	check := fmt.Sprintf("plugin => http_status, url_path => /healthz, vhost => %s, port => %s", zone, port)
-	if https { // which http_status does not speak
+	if https { // http_status does not support TLS
 		check = "plugin => tcp_connect, port => " + port
 	}
 	var b strings.Builder
@@ -186,7 +186,7 @@ func exportGdnsd(w io.Writer, zone string, rs []client.RegionInfo) error {
 	return err
 }
 
-// apiPort is the port of the nodes' API, where health is asked, and whether they speak HTTPS there.
+// apiPort returns the nodes' API port, for health checks, and whether it uses HTTPS.
 func apiPort(rs []client.RegionInfo) (port string, https bool) {
 	for _, r := range rs {
 		u, err := url.Parse(r.URL)
@@ -229,7 +229,7 @@ func exportPowerDNS(w io.Writer, zone string, rs []client.RegionInfo) error {
 	return err
 }
 
-// exportRoute53 writes a change batch: one record a region and kind, with the region's coordinates.
+// exportRoute53 writes a change batch: one record per region and address family, with the region's coordinates.
 func exportRoute53(w io.Writer, zone string, rs []client.RegionInfo) error {
 	type record struct {
 		Name, Type, SetIdentifier string

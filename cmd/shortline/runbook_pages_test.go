@@ -15,7 +15,7 @@ import (
 	"github.com/shortline/shortline/regions/agent"
 )
 
-// pages are all pages of docs/operations, in the order in which they are run over one planet.
+// pages lists all pages of docs/operations. They run in this order on one planet.
 var pages = []page{
 	{name: "README"},
 	{name: "alerts", long: true, before: func(w *world) {
@@ -98,7 +98,7 @@ var pages = []page{
 		}},
 }
 
-// moveTo moves the primary there, unless it is.
+// moveTo makes a region primary, unless it already is.
 func (w *world) moveTo(id regions.ID) {
 	w.Helper()
 	w.well()
@@ -115,7 +115,7 @@ func (w *world) starts(id regions.ID) {
 	w.check(w.Region(id).Nodes[0].Start(w.deadline()))
 }
 
-// takeCertificates copies what a page has issued over the certificates of all nodes and agents, and waits until they have them.
+// takeCertificates installs the certificates that a page has issued, and waits until all nodes and agents use them.
 func (w *world) takeCertificates() {
 	w.Helper()
 	dir, _ := w.machine("ap-southeast")
@@ -139,7 +139,7 @@ func (w *world) takeCertificates() {
 	}
 }
 
-// loseWrites leaves a file as an agent does, with a write that only the old primary had, and what it takes to import it.
+// loseWrites creates a file with one lost write, as an agent does, and the address and certificate to import it with.
 func (w *world) loseWrites() {
 	w.Helper()
 	seven, at := 7, time.Now().UTC().Truncate(time.Millisecond)

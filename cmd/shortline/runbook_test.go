@@ -18,19 +18,19 @@ import (
 	"github.com/shortline/shortline/regions"
 )
 
-// page is how a page of docs/operations is run: its blocks of commands in order, in one shell that ends with the first command that fails.
+// page says how to run a page of docs/operations. Its blocks run in order in one shell, which stops at the first error.
 type page struct {
 	name string
-	none string // why nothing of it is run
-	long bool   // it is run with SHORTLINE_TEST_LONG=1 alone
+	none string // why this test skips the page
+	long bool   // runs only with SHORTLINE_TEST_LONG=1
 	// headings name the sections that are run; none: the whole page.
 	headings []string
-	// at has the regions at whose machines each block is run, one after the other. The last one goes for all blocks that follow.
+	// at lists, for each block, the regions in which it runs in turn. The last entry applies to all later blocks.
 	at     []string
-	before func(*world)         // what has happened when somebody opens the page
-	shell  string               // what the page takes for known or made
+	before func(*world)         // sets up the situation that the page is about
+	shell  string               // sets up variables and files that the page assumes
 	cannot map[string]string    // programs that are not run here, and why
-	after  map[int]func(*world) // what the page says in words after a block, from 1
+	after  map[int]func(*world) // steps that the page gives in prose after a block, counted from 1
 }
 
 // sections are the parts of the page's text that are run.
@@ -91,7 +91,7 @@ func shape(line string) string {
 	return strings.Join(strings.Fields(figures.ReplaceAllString(places.ReplaceAllString(line, "R"), "0")), " ")
 }
 
-// shows tells whether output has a line like the first one that is wanted, in which … stands for anything.
+// shows reports whether a line of output matches the first line of want. There, … matches anything.
 func shows(output, want string) bool {
 	first, _, _ := strings.Cut(strings.TrimSpace(want), "\n")
 next:
@@ -119,8 +119,8 @@ func TestShows(t *testing.T) {
 	}
 }
 
-// program is how a page's commands find shortline. What it says of starting a node or an agent is what these take as settings. Each machine has a
-// certificate of its own where the text says tls/node.pem.
+// program defines shortline for a page's commands. serve and db only check their settings. tls/node.pem stands for the
+// certificate of the command's region.
 const program = `
 settings() {
 	if [ -f "tls/$3-node-1.pem" ]; then cp "tls/$3-node-1.pem" tls/node.pem; cp "tls/$3-node-1.key" tls/node.key; fi
@@ -129,8 +129,8 @@ settings() {
 shortline() { case $1 in serve|db) settings "$@";; *) "$PROGRAM" "$@";; esac; }
 `
 
-// played has the parts of the planet in the place of a machine's services: the test does what is asked for. An agent or a node that a page starts by its
-// command is started again.
+// played maps a machine's services to parts of the planet, which the test starts and stops. If a page starts an agent
+// or a node directly, the test restarts the planet's.
 const played = program + `
 tell() {
 	echo "$R $*" >&3
@@ -195,7 +195,7 @@ func (w *world) run(p page) {
 	}
 }
 
-// machine is the folder that stands for a region's machines, and what the paths of a page are there.
+// machine returns the folder that stands for a region's machines, and a replacer for the paths in a page.
 func (w *world) machine(id regions.ID) (string, *strings.Replacer) {
 	w.Helper()
 	r := w.Region(id)
@@ -267,7 +267,7 @@ func (w *world) act(p page, id regions.ID, what string, args []string) error {
 	case last == "shortline-db":
 		service = w.Region(id).Postgres
 	default:
-		return nil // the service of somebody else
+		return nil // not one of our services
 	}
 	if args[0] == "stop" || args[0] == "restart" {
 		if err := service.Stop(); err != nil {
@@ -280,7 +280,7 @@ func (w *world) act(p page, id regions.ID, what string, args []string) error {
 	return service.Start(w.deadline())
 }
 
-// age is what some years do to a planet: the primary has moved, a region's database was copied anew, and every certificate was renewed.
+// age gives a planet a past: it moves the primary, copies one database again, and renews every certificate.
 func (w *world) age() {
 	w.Helper()
 	w.eventually("both standbys confirm writes", func() bool { return w.durable() && len(w.syncSet()) == 2 })
@@ -297,7 +297,8 @@ func (w *world) age() {
 	}
 }
 
-// well waits until all regions follow the primary and writes through each are confirmed by a standby. Of a failover an operator has taken note.
+// well waits until all regions follow the primary, and a standby confirms writes through each. It undrains held regions
+// and acknowledges a failover, as an operator would.
 func (w *world) well() {
 	w.Helper()
 	w.eventually("all regions follow, and each write is confirmed", func() bool {
@@ -317,7 +318,7 @@ func (w *world) well() {
 	w.check(w.writes())
 }
 
-// Every page of docs/operations does what it says, in a planet that is not new, and leaves one in which everybody can write.
+// Every page of docs/operations works on a planet with a past, and writes work after each page.
 func TestOperations(t *testing.T) {
 	files, err := filepath.Glob("../../docs/operations/*.md")
 	if err != nil {
@@ -350,11 +351,11 @@ func TestOperations(t *testing.T) {
 	w.well()
 }
 
-// What people are told to start several nodes and regions with is what "serve" and "db" take.
+// "serve" and "db" accept the settings that the pages give for several nodes and regions.
 func TestPagesStartNodes(t *testing.T) {
 	for _, part := range []struct {
 		file, from, to string
-		starts         int // how many commands that is
+		starts         int // the number of such commands
 	}{
 		{"../../docs/operations/nodes.md", "## Start them", "\n## ", 2},
 		{"../../docs/operations/regions.md", "## What runs", "\n## ", 3},

@@ -48,7 +48,7 @@ func serveCommand(a *app, c *node.Config) *cobra.Command {
 		Example: "  shortline serve\n  shortline serve --demo --simulate\n" +
 			"  shortline serve --data /var/lib/shortline --listen :8080",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			memory.CollectEvery(64 << 20) // with few stores and many requests Go would do so several times a second
+			memory.CollectEvery(64 << 20) // a small, busy heap would be collected several times a second
 			limitMemory()
 			return a.serve(cmd.Context(), c)
 		},
@@ -60,20 +60,20 @@ func serveCommand(a *app, c *node.Config) *cobra.Command {
 	return cmd
 }
 
-// limitMemory lets Go collect garbage before the container or unit is killed for it. GOMEMLIMIT in the environment overrides it.
+// limitMemory makes Go collect garbage before the container or unit runs out of memory. GOMEMLIMIT overrides it.
 func limitMemory() {
-	// The rest is for SQLite and the program itself. Without a limit there is an error, and nothing to do.
+	// The rest is for SQLite and the program itself. Set fails if there is no limit, which is fine.
 	_, _ = memlimit.Set(memlimit.WithRatio(0.8))
 }
 
-// otlpEndpointEnv is the variable by which OpenTelemetry's own programs are told of a collector.
+// otlpEndpointEnv is OpenTelemetry's standard variable for the collector.
 const otlpEndpointEnv = "OTEL_EXPORTER_OTLP_ENDPOINT"
 
-// checkServe takes what no flag says from OpenTelemetry's variables, and reports every fault of the settings at once.
+// checkServe takes defaults from OpenTelemetry's variables, and reports all faults of the settings at once.
 func (a *app) checkServe(c *node.Config) error {
 	if c.OTLPEndpoint == "" && a.getenv("OTEL_SDK_DISABLED") != "true" {
 		c.OTLPEndpoint = a.getenv(otlpEndpointEnv)
-		// It is the address of all signals, below which each has its own; the flag is that of traces.
+		// The variable is the base URL for all signals. The flag is the URL for traces.
 		if u, err := url.Parse(c.OTLPEndpoint); err == nil && u.Path != "" && !strings.HasSuffix(u.Path, "/v1/traces") {
 			c.OTLPEndpoint = u.JoinPath("v1/traces").String()
 		}
@@ -92,7 +92,7 @@ func (a *app) serve(ctx context.Context, c *node.Config) error {
 	c.Edge.Version, c.Stderr, c.Controller = a.version, a.stderr, a.deps
 	key := filepath.Join(c.Data, node.AdminKeyFile)
 	c.AdminKey = func(secret string) error {
-		if !a.isTerminal(a.stderr) { // but a log, which others read
+		if !a.isTerminal(a.stderr) { // stderr is a log, which others read
 			return nil
 		}
 		_, err := fmt.Fprintf(a.stderr, "\n  admin key: %s\n  It is shown this once and kept in %s; "+

@@ -174,7 +174,7 @@ func operatorFlags(f *pflag.FlagSet, c *node.Config) {
 	f.Float64Var(&c.SimulateRate, "simulate-rate", 200, "simulated updates a second over all stores")
 }
 
-// clusterFlags are how a process shows others of its deployment that it belongs to it.
+// clusterFlags are the credentials that a process shows to others of its deployment.
 func clusterFlags(f *pflag.FlagSet, keys *[]string, id *node.Identity) {
 	f.StringSliceVar(keys, "cluster-key", nil, "`secret` that all nodes have, 16 bytes or more without a comma; of "+
 		"several the first is used and all are accepted, so that it can be changed; better set as "+
@@ -188,7 +188,7 @@ func clusterFlags(f *pflag.FlagSet, keys *[]string, id *node.Identity) {
 		"revoke\"), read again when it changes: what it names is refused, and connections of it end")
 }
 
-// insecureFlag is the way out, for what listens.
+// insecureFlag lets internal listeners run without those credentials.
 func insecureFlag(f *pflag.FlagSet, id *node.Identity) {
 	f.BoolVar(&id.Insecure, "insecure", false, "let listeners for other nodes be reached from other machines without "+
 		"TLS or without a key: for a network where everybody may be trusted")

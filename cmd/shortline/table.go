@@ -26,17 +26,17 @@ func terminalWidth(w io.Writer) int {
 	return width
 }
 
-// isTerminal tells whether w can show what moves and shines.
+// isTerminal reports whether w can show animation and colour.
 func (a *app) isTerminal(w io.Writer) bool {
 	f, ok := w.(*os.File)
 	if !ok || a.getenv("TERM") == "dumb" {
 		return false
 	}
 	_, height, err := term.GetSize(int(f.Fd()))
-	return err == nil && height > 1 // some that are none say 0
+	return err == nil && height > 1 // some fake terminals report 0
 }
 
-// bold makes text stand out on a terminal where colours are not unwanted (no-color.org).
+// bold highlights text on a terminal, unless NO_COLOR is set (no-color.org).
 func (a *app) bold(text string) string {
 	if !a.isTerminal(a.stdout) || a.getenv("NO_COLOR") != "" {
 		return text
@@ -44,15 +44,15 @@ func (a *app) bold(text string) string {
 	return "\x1b[1m" + text + "\x1b[0m"
 }
 
-// table is text in columns. The first column gives way where a terminal is too narrow.
+// table is text in columns. The first column is cut if the terminal is too narrow.
 type table struct {
 	head  []string
 	right []bool // which columns are flush right
 	rows  [][]string
-	notes map[int][]string // lines below a row, which stay whole
+	notes map[int][]string // lines below a row; never cut
 }
 
-// add appends a row; what it says is made printable.
+// add appends a row, and makes its cells printable.
 func (t *table) add(cells ...string) {
 	for i, c := range cells {
 		cells[i] = printable(c)
@@ -114,7 +114,7 @@ func (t *table) print(w io.Writer, width int, bold func(string) string) error {
 	return err
 }
 
-// printable keeps text from outside from moving the cursor or from breaking the line.
+// printable stops untrusted text from moving the cursor or breaking the line.
 func printable(s string) string {
 	return strings.Map(func(r rune) rune {
 		if unicode.IsControl(r) || unicode.Is(unicode.Bidi_Control, r) || r == '\u2028' || r == '\u2029' {
@@ -124,7 +124,7 @@ func printable(s string) string {
 	}, s)
 }
 
-// as makes texts of one type those of another.
+// as converts a slice of one string type to another.
 func as[To, From ~string](all []From) []To {
 	out := make([]To, len(all))
 	for i, text := range all {
@@ -133,7 +133,7 @@ func as[To, From ~string](all []From) []To {
 	return out
 }
 
-// distance says metres as people do.
+// distance formats metres for people.
 func distance(m float64) string {
 	switch {
 	case m < 999.5:
@@ -144,7 +144,7 @@ func distance(m float64) string {
 	return fmt.Sprintf("%.0f km", m/1000)
 }
 
-// waitRange says from how long to how long somebody waits.
+// waitRange formats a range of waiting times.
 func waitRange(fromS, toS int) string {
 	from, to := wholeMinutes(fromS), wholeMinutes(toS)
 	switch {
@@ -162,7 +162,7 @@ func waitRange(fromS, toS int) string {
 
 func wholeMinutes(s int) int { return max(1, int(math.Round(float64(s)/60))) }
 
-// ago says how long something is past.
+// ago formats an age.
 func ago(d time.Duration) string {
 	switch {
 	case d < time.Second:

@@ -14,7 +14,7 @@ import (
 // unitFolder is where the Debian package's units read their settings.
 const unitFolder = "/etc/shortline"
 
-// unitFiles are the settings of a unit, in the order in which it reads them; unitData is what it sets itself.
+// unitFiles are a unit's settings files, in the order that it reads them. unitData is what the unit sets itself.
 var (
 	unitFiles = map[string][]string{"serve": {"shortline.env", "secrets.env"}, "db": {"db.env", "db-secrets.env"}}
 	unitData  = map[string]string{
@@ -22,7 +22,7 @@ var (
 	}
 )
 
-// readUnit has the settings come from where the command's unit has them, on a machine where there is one and where nothing else is given.
+// readUnit takes the settings from the command's systemd unit, if the machine has one and no others are given.
 func (a *app) readUnit(s *subject, dir string) (found findings) {
 	if s.config != "" || len(s.flags) > 0 {
 		return nil
@@ -79,7 +79,7 @@ func (a *app) readUnit(s *subject, dir string) (found findings) {
 	return found
 }
 
-// isClientSetting tells of settings that people have in their shell to talk to a node.
+// isClientSetting reports whether people set this flag in their shell to talk to a node.
 func isClientSetting(flag string) bool {
 	return slices.Contains([]string{"server", "admin-server", "key", "output", "config", "data"}, flag)
 }

@@ -14,14 +14,14 @@ import (
 	"github.com/shortline/shortline/edge/client"
 )
 
-// noLive tells that the service has no live stream, or that something on the way to it does not let one through.
+// noLive reports whether err means that the service has no live stream, or that a proxy blocks it.
 func noLive(err error) bool {
 	var p *client.Problem
 	return errors.As(err, &p) && (p.Status == http.StatusNotFound || p.Status == http.StatusUpgradeRequired ||
 		p.Status == http.StatusNotImplemented)
 }
 
-// explainWatch is the error of a watch; the end of its context is none.
+// explainWatch returns the error of a watch. A cancelled context is not an error.
 func explainWatch(to *target, what string, err error) error {
 	if err == nil {
 		return nil
@@ -29,8 +29,8 @@ func explainWatch(to *target, what string, err error) error {
 	return fmt.Errorf("%s: %w", what, to.explain(err))
 }
 
-// follow prints queues as the service sends them, until ctx ends. A store that does not exist, or no service at first, is an
-// error; later the watch goes on, and says so once.
+// follow prints queues as the service sends them, until ctx ends. An unknown store is an error, and so is an
+// unreachable service at the start. A later outage is reported once, and the watch continues.
 func (w *watch) follow(ctx context.Context) error {
 	last := map[shortline.StoreID]string{}
 	live, err := w.client.NewLive(client.LiveConfig{Stores: w.ids, On: func(e client.LiveEvent) error {
@@ -68,7 +68,7 @@ func (w *watch) follow(ctx context.Context) error {
 	return live.Run(ctx)
 }
 
-// show prints a line unless it is as it was.
+// show prints a line if it has changed.
 func (w *watch) show(last map[shortline.StoreID]string, q client.Queue, o client.Opening) error {
 	var now strings.Builder
 	ageless := q
@@ -124,7 +124,7 @@ func (w *nearbyWatch) follow(ctx context.Context) error {
 	return live.Run(ctx)
 }
 
-// snapshot prints the table. If a later table cannot be had, the lines of the snapshot take its place.
+// snapshot prints the table. If fetching a later table fails, it prints the snapshot's lines instead.
 func (w *nearbyWatch) snapshot(ctx context.Context, stores []client.LiveStore) error {
 	err := w.table(ctx)
 	if err == nil || !w.seen {
