@@ -14,41 +14,39 @@ import (
 	"github.com/shortline/shortline/internal/pki"
 )
 
-const caHelp = `Make the certificates with which nodes, database agents and witnesses of one
-deployment know each other. Connections between them then are TLS 1.3 with
-certificates on both sides; without one of this authority, with the deployment's
-name in it, nothing is answered.
+const caHelp = `Make the certificates that identify a deployment's nodes, database agents and
+witnesses. They then use mutual TLS 1.3, and refuse every certificate of another
+authority or deployment.
 
   1. shortline ca init                          an authority in ./shortline-ca
   2. shortline ca issue us-east/node-1 …        a certificate for each node
   3. copy ca.pem, NODE.pem and NODE.key to the node, and give it
      --cluster-tls-ca, --cluster-tls-cert and --cluster-tls-key
 
-Keep the folder of the authority off the nodes: whoever has ca.key can make
-certificates. Files are read again when they change; nothing has to be restarted.
+Keep the authority's folder off the nodes: anyone with ca.key can make
+certificates. Nodes reload changed files without a restart. If a node or its key
+is lost, use "shortline ca revoke".
 
-A node that is lost, or whose key may be: shortline ca revoke.
+You can use your own authority. A certificate needs the URI name
+spiffe://DEPLOYMENT/REGION/NODE, and both client and server usage. Nodes still
+need --cluster-key.`
 
-The authority may be your own as well: a node's certificate needs the URI
-spiffe://DEPLOYMENT/REGION/NODE among its names, and both usages, client and
-server. Certificates come beside --cluster-key, not instead of it.`
+const caRotateHelp = `Replace the authority's key. Nodes accept each other throughout.
 
-const caRotateHelp = `Replace the authority's key, with no moment at which nodes refuse each other:
-
-  1. shortline ca rotate            a new key; the old authority vouches for it
+  1. shortline ca rotate            a new key, signed by the old authority
   2. shortline ca issue …           new certificates for all nodes
   3. copy ca.pem and the certificates to every node, in any order
-  4. shortline ca rotate --finish   the old authority ends
-  5. copy ca.pem to every node again, and crl.pem where nodes have one
+  4. shortline ca rotate --finish   retires the old authority
+  5. copy ca.pem to every node again, and crl.pem if nodes have one
 
-Between 1 and 4 old and new certificates are accepted by all nodes. Connections
-that are open stay open. If the old key may be in wrong hands, do 1 to 5 at once
-and then restart the nodes one after the other.`
+Between steps 1 and 4, all nodes accept old and new certificates. Open
+connections stay open. If the old key may have leaked, do all steps at once and
+then restart the nodes one at a time.`
 
 func newCACommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{Use: "ca", Short: "make certificates between nodes", Long: caHelp, Args: cobra.NoArgs}
 	var dir string
-	cmd.PersistentFlags().StringVar(&dir, "ca-dir", "shortline-ca", "`folder` of the authority")
+	cmd.PersistentFlags().StringVar(&dir, "ca-dir", "shortline-ca", "the authority's `folder`")
 	cmd.AddCommand(newCAInitCommand(a, &dir), newCAIssueCommand(a, &dir), newCARotateCommand(a, &dir),
 		newCARevokeCommand(a, &dir))
 	return cmd
@@ -67,7 +65,7 @@ func newCAInitCommand(a *app, dir *string) *cobra.Command {
 			return err
 		},
 	}
-	cmd.Flags().StringVar(&deployment, "deployment", "shortline", "`name` of the deployment, as nodes have it")
+	cmd.Flags().StringVar(&deployment, "deployment", "shortline", "deployment `name`, as on the nodes")
 	return cmd
 }
 
@@ -77,10 +75,9 @@ func newCAIssueCommand(a *app, dir *string) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "issue REGION/NODE...", Short: "make certificates for nodes, agents and witnesses",
 		Args: cobra.MinimumNArgs(1),
-		Long: `Makes a certificate and a key for each name, REGION-NODE.pem and REGION-NODE.key in
---out, both of mode 0600, and ca.pem beside them. What is there already is
-replaced. The region must be that of the node's --region; the node's own name is
-for people and logs.`,
+		Long: `Writes REGION-NODE.pem and REGION-NODE.key (mode 0600) to --out for each name,
+with a copy of ca.pem. It replaces existing files. REGION must match the node's
+--region. NODE is only for people and logs.`,
 		Example: "  shortline ca issue us-east/node-1 us-east/db eu-west/node-1 eu-west/db\n" +
 			"  shortline ca issue witness/witness --days 90",
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -127,8 +124,8 @@ for people and logs.`,
 			return nil
 		},
 	}
-	cmd.Flags().StringVar(&out, "out", ".", "`folder` for the files")
-	cmd.Flags().IntVar(&days, "days", 365, "for how many `days` the certificates are valid")
+	cmd.Flags().StringVar(&out, "out", ".", "output `folder`")
+	cmd.Flags().IntVar(&days, "days", 365, "`days` until expiry")
 	return cmd
 }
 
@@ -160,31 +157,31 @@ func newCARotateCommand(a *app, dir *string) *cobra.Command {
 			return err
 		},
 	}
-	cmd.Flags().BoolVar(&finish, "finish", false,
-		"end the old authority, once every node has a certificate of the new one")
+	cmd.Flags().BoolVar(&finish, "finish", false, "retire the old authority, once all nodes have new certificates")
 	return cmd
 }
 
-const caRevokeHelp = `Take certificates back, before their time is over: of a node that is lost, or
-whose key may be in wrong hands.
+const caRevokeHelp = `Revoke the certificate of a lost node or a leaked key.
 
   1. shortline ca revoke us-east-node-1.pem
-  2. copy crl.pem to every node, agent and witness, and give it --cluster-tls-crl
-     (from the beginning: then the file is all that has to be copied)
+  2. copy crl.pem to every node, agent and witness, as its --cluster-tls-crl
+     (set that flag from the start, so that you only have to copy the file)
 
-Nodes read the file again when it changes: the certificates are refused from then
-on, by all listeners for other nodes and by those who connect, and connections
-that are open end. The list has an end itself (--days), before which it has to be
-made anew: shortline ca revoke, without any certificate. One that has ended stays
-in force, but no new one like it is accepted; a file that cannot be used leaves
-the list before in force and is told in the log. What gossip needs is the key of
---gossip-key alone: change that, and --cluster-key, where a whole node was lost.`
+Nodes reload the file when it changes. They then refuse the certificate in both
+directions, and close its open connections. They log an unusable file and keep
+the previous list.
+
+The list expires after --days. Renew it with "shortline ca revoke" alone. An
+expired list stays in force, but a running node does not load one.
+
+Gossip uses no certificates. If you lost a whole node, change --gossip-key and
+--cluster-key too.`
 
 func newCARevokeCommand(a *app, dir *string) *cobra.Command {
 	var days int
 	var numbers []string
 	cmd := &cobra.Command{
-		Use: "revoke [CERTIFICATE.pem...]", Short: "take certificates back", Long: caRevokeHelp,
+		Use: "revoke [CERTIFICATE.pem...]", Short: "revoke certificates", Long: caRevokeHelp,
 		Example: "  shortline ca revoke us-east-node-1.pem\n  shortline ca revoke --serial 4f3a90…",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if days < 1 || days > 3650 {
@@ -217,8 +214,8 @@ func newCARevokeCommand(a *app, dir *string) *cobra.Command {
 			return err
 		},
 	}
-	cmd.Flags().IntVar(&days, "days", int(pki.ListLife/(24*time.Hour)), "for how many `days` the list is valid")
+	cmd.Flags().IntVar(&days, "days", int(pki.ListLife/(24*time.Hour)), "`days` until expiry")
 	cmd.Flags().StringSliceVar(&numbers, "serial", nil,
-		"serial `number`, hexadecimal, of a certificate whose file is gone")
+		"hexadecimal serial `number`, if the certificate's file is gone")
 	return cmd
 }

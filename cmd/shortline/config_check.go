@@ -20,24 +20,21 @@ import (
 	"github.com/shortline/shortline/replication/postgres"
 )
 
-const configCheckHelp = `Read the settings as "shortline serve" (or "shortline db") would and say what is
-wrong with them, without starting anything.
+const configCheckHelp = `Check the settings of "shortline serve" or "shortline db", without starting it.
 
-Settings are looked for where the command itself looks: flags after "--", then
-SHORTLINE_* variables, then the file of --config. Where there are none of these,
-it is what the Debian package's unit reads in /etc/shortline. Unknown settings,
-values that cannot be read and settings that contradict each other are faults.
-Addresses that do not answer, variables that no command knows and secrets that
-others can read are warnings.
+Settings come from flags after "--", then SHORTLINE_* variables, then the file
+of --config. Without any of these, they come from the Debian package's files in
+/etc/shortline. Unknown settings, invalid values and contradictions are faults.
+Unreachable addresses, unknown variables and exposed secrets are warnings.
 
-The exit code is 0 where the command would start, 1 where it would refuse, and 2
-for a mistake in this command line.`
+The exit code is 0 if the command would start, 1 if it would not, and 2 for a
+mistake in this command line.`
 
 func newConfigCommand(a *app) *cobra.Command {
-	cmd := &cobra.Command{Use: "config", Short: "look at settings"}
+	cmd := &cobra.Command{Use: "config", Short: "check settings"}
 	var output string
 	check := &cobra.Command{
-		Use: "check [serve|db] [-- FLAGS]", Short: "say what is wrong with the settings of serve or db",
+		Use: "check [serve|db] [-- FLAGS]", Short: "check the settings of serve or db",
 		Long: configCheckHelp,
 		Example: "  shortline config check --config /etc/shortline/serve.yaml\n  shortline config check db --config " +
 			"/etc/shortline/db.yaml\n  shortline config check serve -- --listen :8080 --region eu-west",

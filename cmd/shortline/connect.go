@@ -35,7 +35,7 @@ type target struct {
 // newTarget binds the flags of a command that talks to the public API. writes says that it needs a key.
 func newTarget(a *app, flags *pflag.FlagSet, writes bool) *target {
 	t := &target{app: a, writes: writes}
-	flags.StringVar(&t.server, "server", defaultServer, "base `URL` of the service (SHORTLINE_SERVER)")
+	flags.StringVar(&t.server, "server", defaultServer, "base `URL` of the service")
 	t.keyFlag(flags)
 	return t
 }
@@ -43,16 +43,15 @@ func newTarget(a *app, flags *pflag.FlagSet, writes bool) *target {
 // newAdminTarget binds the flags of a command that talks to the admin API.
 func newAdminTarget(a *app, flags *pflag.FlagSet) *target {
 	t := &target{app: a, writes: true, forAdmin: true, server: defaultServer}
-	flags.StringVar(&t.admin, "admin-server", defaultAdminServer,
-		"base `URL` of the admin API (SHORTLINE_ADMIN_SERVER)")
+	flags.StringVar(&t.admin, "admin-server", defaultAdminServer, "base `URL` of the admin API")
 	t.keyFlag(flags)
 	return t
 }
 
 func (t *target) keyFlag(flags *pflag.FlagSet) {
-	usage := "API `key` (SHORTLINE_KEY)"
+	usage := "API `key`"
 	if t.writes {
-		usage += "; else the key in ./shortline-data/admin.key when the server is on this machine"
+		usage += " (default for a local server: ./shortline-data/admin.key)"
 	}
 	flags.StringVar(&t.key, "key", "", usage)
 }

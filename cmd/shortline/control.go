@@ -16,29 +16,28 @@ import (
 	"github.com/shortline/shortline/regions/control"
 )
 
-const controlHelp = `Keep and bring back what the regions agree on: which of them is primary, in which
-epoch, and who confirms its writes.
+const controlHelp = `Back up and restore the control state: the primary region, the epoch, and who
+confirms writes.
 
-Every node keeps the newest of it in its data folder, so a lost voter needs no
-backup: give it an empty folder and start it, and it gets everything from the
-others. A backup is for the loss of all of them.`
+Every node keeps the newest state in its data folder, and may keep running
+during a backup. You need the backup only if you lose all voters. Start a single
+lost voter with an empty folder, and it gets the state from the others.`
 
-const controlRestoreHelp = `Let the control plane go on with one voter, after the majority is lost for good.
+const controlRestoreHelp = `Continue with one voter, after the majority is lost for good.
 
-First stop every other voter's node, and make sure that it stays stopped: two
-halves that both go on have two primaries. Then run this in the data folder of
-the voter that goes on, with its node stopped; --from FILE takes the state of a
-backup instead of the folder's own. Where the primary's database was restored
-from a backup as well, say --database-restored. A new epoch begins, at the region that was
-primary unless --primary names another, and writes wait for no standby until
-one has caught up.
+  1. Stop all voters, and keep the others stopped. Otherwise you can get two
+     primaries.
+  2. Run this command on the remaining voter's data folder. Add --from to use a
+     backup, and --database-restored if you restored the primary's database too.
+  3. Start that voter's node.
+  4. Empty DATA/control of each other voter before you start it. It then joins
+     as a new voter. With its old state it is refused.
 
-After that start the node. Empty the folder "control" in the data folders of
-the other voters before they start again: they are taken in as new ones, and
-refused with what they had.`
+A new epoch begins, with the same primary unless you give --primary. Writes wait
+for no standby until one has caught up.`
 
 func newControlCommand(a *app) *cobra.Command {
-	cmd := &cobra.Command{Use: "control", Short: "back up and restore what the regions agree on", Long: controlHelp,
+	cmd := &cobra.Command{Use: "control", Short: "back up and restore the control state", Long: controlHelp,
 		Args: cobra.NoArgs}
 	cmd.AddCommand(newControlBackupCommand(a), newControlRestoreCommand(a))
 	return cmd
@@ -47,7 +46,7 @@ func newControlCommand(a *app) *cobra.Command {
 func newControlBackupCommand(a *app) *cobra.Command {
 	var data, out string
 	cmd := &cobra.Command{
-		Use: "backup", Short: "write the agreed state, as a node knows it, to a file", Args: cobra.NoArgs,
+		Use: "backup", Short: "write a node's control state to a file", Args: cobra.NoArgs,
 		Example: "  shortline control backup --data /var/lib/shortline --out control.json",
 		RunE: func(*cobra.Command, []string) error {
 			text, view, err := control.Backup(filepath.Join(data, "control"))
@@ -66,8 +65,8 @@ func newControlBackupCommand(a *app) *cobra.Command {
 			return err
 		},
 	}
-	cmd.Flags().StringVar(&data, "data", "shortline-data", "data `folder` of a node; it may run")
-	cmd.Flags().StringVar(&out, "out", "-", "`file` to write, which must not exist; - is stdout")
+	cmd.Flags().StringVar(&data, "data", "shortline-data", "the node's data `folder`")
+	cmd.Flags().StringVar(&out, "out", "-", "new output `file`; - is stdout")
 	return cmd
 }
 
@@ -86,7 +85,7 @@ func newControlRestoreCommand(a *app) *cobra.Command {
 	var epoch uint64
 	var database bool
 	cmd := &cobra.Command{
-		Use: "restore", Short: "go on with one voter, after the majority is lost for good", Long: controlRestoreHelp,
+		Use: "restore", Short: "continue with one voter, after the majority is lost for good", Long: controlRestoreHelp,
 		Args:    cobra.NoArgs,
 		Example: "  shortline control restore --data /var/lib/shortline --sole-voter eu-west --reason 'two sites lost'",
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -112,19 +111,18 @@ now start this node; empty DATA/control of every other voter before you start it
 		},
 	}
 	f := cmd.Flags()
-	f.StringVar(&data, "data", "shortline-data", "data `folder` of the voter that goes on; its node must not run")
-	f.StringVar(&deployment,
-		"deployment", "", "`name` of the deployment, to have it checked; default: what the state says")
-	f.StringVar(&sole, "sole-voter", "", "`region` of the voter that goes on")
-	f.StringVar(&primary, "primary", "", "`region` that is to be primary; default: the one that was")
-	f.Uint64Var(&epoch, "epoch", 0, "begin at least this `epoch`: greater than any that a database knows, "+
-		"where the backup is older than the last failover")
-	f.BoolVar(&database, "database-restored", false, "the primary's database was restored from a backup, too: "+
-		"all others are copied from it, and what it does not have is lost")
-	f.StringVar(&from, "from", "", "`file` with a backup; default: what the folder has")
-	f.StringVar(&confirm, "confirm", "", "the `region` of --sole-voter again, which says that all other voters are "+
-		"stopped; asked for where it is missing")
-	f.StringVar(&reason, "reason", "", "why, for the history")
+	f.StringVar(&data, "data", "shortline-data", "the node's data `folder`")
+	f.StringVar(&deployment, "deployment", "", "expected deployment `name` (default: the state's)")
+	f.StringVar(&sole, "sole-voter", "", "`region` of the remaining voter")
+	f.StringVar(&primary, "primary", "", "new primary `region` (default: unchanged)")
+	f.Uint64Var(&epoch, "epoch", 0,
+		"lowest new `epoch`; must exceed every database's, if the backup predates a failover")
+	f.BoolVar(&database, "database-restored", false,
+		"the primary's database was restored too; all others copy it and lose later writes")
+	f.StringVar(&from, "from", "", "backup `file` (default: the folder's state)")
+	f.StringVar(&confirm, "confirm", "",
+		"the sole voter's `region`, instead of typing it; confirms that all others are stopped")
+	f.StringVar(&reason, "reason", "", "`text` for the history")
 	return cmd
 }
 

@@ -21,38 +21,34 @@ import (
 	"github.com/shortline/shortline/replication/postgres"
 )
 
-const dbHelp = `Run the database agent of one region beside its PostgreSQL (15 or newer).
+const dbHelp = `Run a region's database agent beside its PostgreSQL (15 or newer).
 
-The agent starts the server, starts it again after a crash, stops it cleanly on
-SIGTERM, and carries out what the control plane asks for: detach, promote,
-follow, and the rest of a failover. After a failover it makes the old primary a
-standby again. What only that one had is first written to a file in DIR/lost,
-for people to read and for "shortline import-lost" to bring back.
+The agent starts the server, restarts it after a crash, and stops it cleanly on
+SIGTERM. It carries out the control plane's commands, such as detach, promote
+and follow. After a failover it makes the old primary a standby. It first saves
+the writes that only this server has in DIR/lost, for "shortline import-lost".
 
-An empty data folder becomes
+An empty data folder needs one of these flags:
+  --db-init            create a database, with roles for Shortline and the agent
+  --db-init-from R     copy region R's database, and follow it
+You can keep them after the first start: they leave existing data alone. Once
+another region (--db-peer) has a database, an empty folder becomes a copy of the
+current primary.
 
-  --db-init            a new database, with the roles of Shortline and the agent
-  --db-init-from R     a copy of region R's, which follows it
+A former primary starts fenced: it takes no writes until the control plane
+confirms its role. With one region and no control plane, use --db-alone.
 
-and nothing without one of the two. Both are for the first start and may stay:
-they do nothing to a folder that is not empty, and where another region
-(--db-peer) has a database by then, an empty one becomes a copy of the
-primary's, whichever region that is.
+If the agent dies, the server keeps running and the next agent adopts it. With
+--db-bound the server stops too.
 
-A server that was a primary begins fenced: it takes no writes until the control
-plane says that it still is the primary. Where there is no control plane, with
-one region, say --db-alone.
+If a managed service, Patroni or an operator runs PostgreSQL, use --db-driver
+exec. See docs/operations/exec-driver.md.
 
-If the agent dies the server goes on, and the next agent takes it over; with
---db-bound the server ends with it.
+--db-dir and --db-data must survive a reboot. The disk needs room for two copies
+of the database, because a rebuild keeps the old one until the new is complete.
 
-Where somebody else runs PostgreSQL (a managed service, Patroni, an operator),
---db-driver exec runs a program of yours for each command instead; see
-docs/operations/exec-driver.md for what it reads and prints.
-
-The agent's folder (--db-dir) and PostgreSQL's (--db-data) must outlive a
-restart of the machine. While a server is built anew, the old copy stays until
-the new one is complete, so the disk needs room for both.`
+Give secrets as environment variables, such as SHORTLINE_DB_PASSWORD: other
+users can read a command line.`
 
 // dbSettings are the flags of db.
 type dbSettings struct {
@@ -74,53 +70,48 @@ func newDBCommand(a *app) *cobra.Command { return dbCommand(a, new(dbSettings)) 
 // dbCommand is the command with its flags bound to s.
 func dbCommand(a *app, s *dbSettings) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "db", Short: "run the database agent: it looks after a region's PostgreSQL", Long: dbHelp,
+		Use: "db", Short: "run the agent that manages a region's PostgreSQL", Long: dbHelp,
 		Args: cobra.NoArgs,
-		Example: `  shortline db --region us-east --db-init --postgres-listen 10.1.0.5:5432 --db-peer eu-west=10.2.0.5:5432
-  shortline db --region eu-west --db-init-from us-east --postgres-listen 10.2.0.5:5432 --db-peer us-east=10.1.0.5:5432`,
+		Example: `  shortline db --region us-east --db-init \
+    --postgres-listen 10.1.0.5:5432 --db-peer eu-west=10.2.0.5:5432
+  shortline db --region eu-west --db-init-from us-east \
+    --postgres-listen 10.2.0.5:5432 --db-peer us-east=10.1.0.5:5432`,
 		RunE: func(cmd *cobra.Command, _ []string) error { return a.db(cmd.Context(), s) },
 	}
 	f := cmd.Flags()
 	f.StringVar(&s.region, "region", "local", "`name` of this region")
-	f.StringVar(&s.cfg.Dir,
-		"db-dir", "shortline-db", "`folder` of the agent: what it remembers, the server's log, lost writes")
-	f.StringVar(&s.cfg.Data, "db-data", "", "data `folder` of PostgreSQL (default: data in --db-dir)")
-	f.StringVar(&s.cfg.Bin, "postgres-bin", "", "`folder` of PostgreSQL's programs; default: the version that made "+
-		"the data folder, or the primary's, else the newest")
-	f.StringVar(&s.cfg.Listen, "postgres-listen", "127.0.0.1:5432", "`address` at which PostgreSQL takes connections")
+	f.StringVar(&s.cfg.Dir, "db-dir", "shortline-db",
+		"`folder` for the agent's state, the server's log and lost writes")
+	f.StringVar(&s.cfg.Data, "db-data", "", "PostgreSQL's data `folder` (default: data in --db-dir)")
+	f.StringVar(&s.cfg.Bin, "postgres-bin", "",
+		"`folder` of PostgreSQL's programs (default: the data's version, the primary's, or the newest)")
+	f.StringVar(&s.cfg.Listen, "postgres-listen", "127.0.0.1:5432", "`address` of PostgreSQL")
 	f.StringVar(&s.listen, "agent-listen", "127.0.0.1:8083", "`address` for the control plane's commands")
-	f.StringVar(&s.metrics, "agent-metrics-listen", "", "`address` of /metrics, /livez and /readyz; default: none")
+	f.StringVar(&s.metrics, "agent-metrics-listen", "", "`address` of /metrics, /livez and /readyz")
 	clusterFlags(f, &s.clusterKeys, &s.identity)
-	f.StringVar(&s.deployment, "deployment", "shortline",
-		"`name` of the deployment, as nodes have it; looked at with --cluster-tls-cert")
+	f.StringVar(&s.deployment, "deployment", "shortline", "deployment `name`, checked against --cluster-tls-cert")
 	insecureFlag(f, &s.identity)
-	f.StringToStringVar(&s.peers, "db-peer", nil,
-		"`region=address` of another region's PostgreSQL, as reached from here; once for each")
+	f.StringToStringVar(&s.peers, "db-peer", nil, "`region=address` of each other PostgreSQL, as reached from here")
 	f.StringVar(&s.cfg.Password, "db-password", "",
-		"`password` of replication, the same in every region; better set as SHORTLINE_DB_PASSWORD, or in a file")
+		"replication `password`, the same in all regions; prefer the environment or a file")
 	f.StringVar(&s.cfg.PasswordFile, "db-password-file", "",
-		"`file` of the password of replication, one line, instead of --db-password: read again when it changes")
-	f.StringVar(&s.cfg.SSLMode, "db-sslmode", "prefer", "`mode` of TLS to the other regions' PostgreSQL, as in libpq")
-	f.StringVar(&s.cfg.Database, "db-name", "shortline", "`name` of the database")
-	f.StringToStringVar(&s.cfg.Settings, "db-setting", nil,
-		"`name=value` for PostgreSQL, such as shared_buffers=8GB; may be given several times")
-	f.BoolVar(&s.cfg.Init.Primary, "db-init", false, "make a new database in an empty data folder")
-	f.StringVar(&s.from, "db-init-from", "", "make an empty data folder a copy of this `region`'s")
-	f.StringVar(&s.sqlFile, "db-init-sql", "", "`file` of SQL to run once in the new database as its superuser, "+
-		"instead of the store's grants.sql: the roles shortline_owner, shortline_writer and shortline_reader, "+
-		"with their passwords")
-	f.BoolVar(&s.cfg.Alone, "db-alone", false,
-		"there is one region and no control plane: a primary need not be confirmed after a start")
-	f.BoolVar(&s.cfg.Bound, "db-bound", false, "end the server when the agent dies, however it does (Linux)")
+		"one-line `file` instead of --db-password; reloaded on change")
+	f.StringVar(&s.cfg.SSLMode, "db-sslmode", "prefer", "libpq's TLS `mode` for other regions")
+	f.StringVar(&s.cfg.Database, "db-name", "shortline", "database `name`")
+	f.StringToStringVar(&s.cfg.Settings, "db-setting", nil, "`name=value` for PostgreSQL; repeatable")
+	f.BoolVar(&s.cfg.Init.Primary, "db-init", false, "create a database if the data folder is empty")
+	f.StringVar(&s.from, "db-init-from", "", "copy this `region` if the data folder is empty")
+	f.StringVar(&s.sqlFile, "db-init-sql", "",
+		"SQL `file` with roles and passwords, run once as superuser (default: grants.sql)")
+	f.BoolVar(&s.cfg.Alone, "db-alone", false, "one region without a control plane: start the primary unfenced")
+	f.BoolVar(&s.cfg.Bound, "db-bound", false, "stop the server if the agent dies (Linux)")
 	f.DurationVar(&s.cfg.StopTimeout, "db-stop-timeout", 30*time.Second,
-		"how long a planned stop of the server may take before it is stopped at once")
-	f.StringVar(&s.driver,
-		"db-driver", "sql", "sql: the agent runs PostgreSQL itself; exec: --db-command does what is asked for")
-	f.StringArrayVar(&s.command, "db-command", nil,
-		"`program` of --db-driver exec; give it again for each of its first arguments")
-	f.StringVar(&s.writerDSN, "db-writer-dsn", "", "`DSN` of this region's server as shortline_writer, "+
-		"with which --db-driver exec writes a new epoch; better set as SHORTLINE_DB_WRITER_DSN")
-	f.StringVar(&s.log.Level, "log-level", "info", "debug, info, warn or error")
+		"time for a clean stop of the server, before a forced one")
+	f.StringVar(&s.driver, "db-driver", "sql", "sql runs PostgreSQL; exec calls --db-command")
+	f.StringArrayVar(&s.command, "db-command", nil, "`program` of the exec driver; repeat to add arguments")
+	f.StringVar(&s.writerDSN, "db-writer-dsn", "",
+		"shortline_writer's `DSN` in this region, for the exec driver; prefer the environment")
+	f.StringVar(&s.log.Level, "log-level", "info", "debug (a node logs every request), info, warn or error")
 	f.StringVar(&s.log.Format, "log-format", "text", "text or json")
 	cmd.AddCommand(newDBUpgradeCommand(a))
 	return cmd

@@ -53,10 +53,10 @@ func newDBUpgradeCommand(a *app) *cobra.Command {
 		},
 	}
 	f := cmd.Flags()
-	f.IntVar(&cfg.To, "major", 0, "the new major `version` of PostgreSQL, such as 18")
-	f.BoolVar(&cfg.Check, "dry-run", false, "only check that it can be done; the agent may run meanwhile")
-	f.StringVar(&cfg.Dir, "db-dir", "shortline-db", "`folder` of the agent")
-	f.StringVar(&cfg.Data, "db-data", "", "data `folder` of PostgreSQL (default: data in --db-dir)")
-	f.StringVar(&cfg.Database, "db-name", "shortline", "`name` of the database")
+	f.IntVar(&cfg.To, "major", 0, "new PostgreSQL `version`, such as 18")
+	f.BoolVar(&cfg.Check, "dry-run", false, "only check; the agent may be running")
+	f.StringVar(&cfg.Dir, "db-dir", "shortline-db", "`folder` for the agent's state, the server's log and lost writes")
+	f.StringVar(&cfg.Data, "db-data", "", "PostgreSQL's data `folder` (default: data in --db-dir)")
+	f.StringVar(&cfg.Database, "db-name", "shortline", "database `name`")
 	return cmd
 }

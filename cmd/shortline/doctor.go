@@ -12,19 +12,20 @@ import (
 	"github.com/shortline/shortline/replication/rediscache"
 )
 
-const doctorHelp = `Look at this machine and at the servers that "shortline serve" (or "shortline db")
-would use, and say what is wrong and how to mend it: limits of the kernel, the
-clock, disks, ports, PostgreSQL, Redis, certificates and names.
+const doctorHelp = `Check this machine and the servers that "shortline serve" or "shortline db"
+would use: kernel limits, the clock, disks, ports, PostgreSQL, Redis,
+certificates and names. Each problem comes with a fix.
 
-Settings are read as by "shortline config check". Nothing is changed. A node that
-runs may be looked at as well.
+It reads settings like "shortline config check", and changes nothing. The node
+may be running.
 
-The exit code is 0 without a FAIL, 1 with one, and 2 for a mistake in this command line.`
+The exit code is 0 without a FAIL, 1 with one, and 2 for a mistake in this
+command line.`
 
 func newDoctorCommand(a *app) *cobra.Command {
 	var output, admin string
 	cmd := &cobra.Command{
-		Use: "doctor [serve|db] [-- FLAGS]", Short: "find out what is wrong with a machine, and how to mend it",
+		Use: "doctor [serve|db] [-- FLAGS]", Short: "check a machine, and suggest fixes",
 		Long: doctorHelp,
 		Example: "  shortline doctor\n  shortline doctor --config /etc/shortline/serve.yaml\n" +
 			"  shortline doctor db -- --db-dir /var/lib/shortline-db",
@@ -37,8 +38,7 @@ func newDoctorCommand(a *app) *cobra.Command {
 		},
 	}
 	outputFlag(cmd.Flags(), &output)
-	cmd.Flags().StringVar(&admin,
-		"admin-server", "", "`URL` of the admin port of a node that runs, to compare clocks with")
+	cmd.Flags().StringVar(&admin, "admin-server", "", "admin `URL` of a node to compare clocks with")
 	return cmd
 }
 

@@ -24,24 +24,23 @@ func newExportCommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "export [FILE]",
 		Short: "write the stores into a CSV, GeoJSON or NDJSON file",
-		Long: `Writes all stores, or those that pass every filter, into FILE, or to stdout
-without one. The ending of FILE tells the format; a .gz after it compresses.
+		Long: `Writes the stores that pass all filters to FILE, or to stdout. The extension of
+FILE sets the format. Add .gz to compress it.
 
-The file can be edited and imported again: what is still the same counts as
-unchanged. Text that a spreadsheet would take for a formula, such as a phone
-number with a +, has a ' before it in CSV, which "shortline import" takes away.`,
+You can edit the file and import it again. In CSV, text that looks like a
+formula (such as a phone number with +) gets a leading '. "shortline import"
+removes it.`,
 		Example: `  shortline export stores.csv
   shortline export wifi.geojson --tag wifi --bbox 5.9,45.8,10.5,47.8
   shortline export --format ndjson | jq -r .name`,
 		Args: cobra.MaximumNArgs(1),
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&format,
-		"format", "", "`format`: csv, geojson or ndjson (default: by the ending of FILE; csv on stdout)")
+	flags.StringVar(&format, "format", "", "csv, geojson or ndjson (default: by file extension; csv on stdout)")
 	flags.StringVar(&query.Brand, "brand", "", "only stores of this `brand`")
-	flags.StringArrayVar(&query.Tags, "tag", nil, "only stores with this `tag`; may be given several times")
+	flags.StringArrayVar(&query.Tags, "tag", nil, "only stores with this `tag`; repeatable")
 	flags.StringVar(&query.Box, "bbox", "", "only stores within `west,south,east,north` in degrees")
-	flags.Var(&since, "changed-since", "only stores that changed after this `time`, such as 2026-01-31, or 24h ago")
+	flags.Var(&since, "changed-since", "only stores changed after this `time`, such as 2026-01-31 or 24h")
 	to := newTarget(a, flags, true)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		name := strings.Join(args, "")

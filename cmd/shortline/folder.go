@@ -17,19 +17,19 @@ func newBackupCommand() *cobra.Command {
 	var data string
 	cmd := &cobra.Command{
 		Use: "backup FILE", Short: "copy the database of a node without PostgreSQL, also while it runs",
-		Long: `Copies the embedded database of a data folder into FILE, as it is at one
-moment. The node may go on meanwhile. FILE must be new.
+		Long: `Writes a consistent copy of the embedded database to FILE, which must be new.
+The node may keep running.
 
-To restore it, stop the node and put the copy into an empty data folder under
-the name shortline.db. It holds stores, queues, history and the hashes of keys,
-and not the file admin.key.`,
+To restore, stop the node and put the copy into an empty data folder as
+shortline.db. It holds stores, queues, history and key hashes, but not the file
+admin.key.`,
 		Example: "  shortline backup --data /var/lib/shortline /backup/shortline-$(date +%F).db",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {
 			return sqlite.Backup(data, args[0])
 		},
 	}
-	cmd.Flags().StringVar(&data, "data", "shortline-data", "data `folder` of the node")
+	cmd.Flags().StringVar(&data, "data", "shortline-data", "the node's data `folder`")
 	return cmd
 }
 
@@ -37,21 +37,21 @@ func newMigrateCommand(a *app) *cobra.Command {
 	var data, write, owner string
 	cmd := &cobra.Command{
 		Use: "migrate", Short: "copy a data folder into an empty PostgreSQL, for several nodes",
-		Long: `Copies stores, queues, history, API keys and the answers that are kept for
-requests that come again, from the embedded database of a data folder into an
-empty PostgreSQL. Stop the node first, and start it with --postgres afterwards:
-clients and keys go on as before.
+		Long: `Copies stores, queues, history, API keys and idempotency keys from the embedded
+database into an empty PostgreSQL. Stop the node first, and start it with
+--postgres afterwards. Clients and keys keep working.
 
 It copies all or nothing. The old database stays in the folder as
-shortline.db.moved; to go back, give it its old name.`,
+shortline.db.moved. To go back, rename it to shortline.db.`,
 		Example: "  SHORTLINE_POSTGRES=postgres://shortline@10.1.0.9/shortline shortline migrate --data " +
 			"/var/lib/shortline",
 		Args: cobra.NoArgs,
 	}
 	f := cmd.Flags()
-	f.StringVar(&data, "data", "shortline-data", "data `folder` of the node")
-	f.StringVar(&write, "postgres", "", "`DSN` of the PostgreSQL primary; better set as SHORTLINE_POSTGRES")
-	f.StringVar(&owner, "postgres-owner", "", "`DSN` of the role that owns the schema; default: as --postgres")
+	f.StringVar(&data, "data", "shortline-data", "the node's data `folder`")
+	f.StringVar(&write, "postgres", "", "`DSN` of the PostgreSQL primary; prefer the environment")
+	f.StringVar(&owner, "postgres-owner", "",
+		"`DSN` of the schema's owner on the primary, for migrations (default: --postgres)")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if write == "" {
 			return usagef(cmd, "--postgres is missing: name the database to copy to")

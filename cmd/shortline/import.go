@@ -34,14 +34,14 @@ func newImportCommand(a *app) *cobra.Command {
 		Short: "load stores from a spreadsheet, CSV, GeoJSON, JSON or KML",
 		Long: `Loads stores through the API. FILE may be compressed with gzip; "-" is stdin.
 
-Columns are found by their usual names (lat or latitude, id or "store number",
-...). --dry-run shows what is found and changes nothing; --map names a column
-that is called otherwise.
+Columns are found by their usual names, such as lat or latitude, and id or
+"store number". --dry-run shows what is found, and --map names other columns.
 
-A bad row is reported with its line number and skipped; the exit code is 0 all
-the same, unless --strict stops at the first one. Importing is safe to repeat: a
-store that is there already, the same in every field, counts as unchanged, and
-stores that the file does not name stay as they are.`,
+A bad row is reported with its line number and skipped. The exit code is still
+0, unless you give --strict. An import is safe to repeat: identical stores count
+as unchanged, and stores that are not in the file stay as they are.
+
+Fields for --map and --id-from: ` + strings.Join(storefile.Fields(), ", "),
 		Example: `  shortline import stores.csv --dry-run
   shortline import stores.xlsx --map id=Filiale --map name=Bezeichnung
   shortline import stores.csv --rejects mend.csv
@@ -49,22 +49,15 @@ stores that the file does not name stay as they are.`,
 		Args: cobra.ExactArgs(1),
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&o.format, "format", "", "`format` of a file whose content leaves it open: "+
-		strings.Join(as[string](storefile.Formats()), ", "))
-	flags.StringVar(&o.sheet,
-		"sheet", "", "`name` or number of a workbook's sheet (default: the first one with a table)")
-	flags.StringArrayVar(&o.columns, "map", nil,
-		"read a field from the column of this name, `field=column`; may be repeated.\n"+
-			"fields: "+strings.Join(storefile.Fields(), ", "))
-	flags.StringSliceVar(&o.idFrom, "id-from", nil,
-		"make ids of these `fields` where no column has them, such as name,postcode")
-	flags.BoolVar(&o.strict, "strict", false,
-		"stop at the first bad row or second row with one id, with exit code 1;\n"+
-			"rows before it stay imported")
-	flags.BoolVar(&o.dryRun, "dry-run", false, "only read the file and show the columns; nothing is sent")
-	flags.StringVar(&o.rejects,
-		"rejects", "", "write rejected rows as they came, with the reason, to this `file`, to be mended\n"+
-			"and imported; with an ending .ndjson as JSON with line, id, errors and row")
+	flags.StringVar(&o.format, "format", "",
+		"`format`, if it is not detected: "+strings.Join(as[string](storefile.Formats()), ", "))
+	flags.StringVar(&o.sheet, "sheet", "", "sheet `name` or number (default: the first with a table)")
+	flags.StringArrayVar(&o.columns, "map", nil, "read a field from another column, as `field=column`; repeatable")
+	flags.StringSliceVar(&o.idFrom, "id-from", nil, "build missing ids from these `fields`, such as name,postcode")
+	flags.BoolVar(&o.strict, "strict", false, "fail at the first bad row or duplicate id; earlier rows stay")
+	flags.BoolVar(&o.dryRun, "dry-run", false, "show the columns and send nothing")
+	flags.StringVar(&o.rejects, "rejects", "",
+		"`file` for rejected rows and reasons; an .ndjson file has line, id, errors and row")
 	to := newTarget(a, flags, true)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		memory.CollectAfter(6 << 20) // an import allocates many short-lived rows

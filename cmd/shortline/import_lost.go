@@ -27,24 +27,20 @@ import (
 	"github.com/shortline/shortline/replication"
 )
 
-const importLostHelp = `Bring back writes that only a former primary had when another region took over.
+const importLostHelp = `Restore writes that only the old primary had when another region took over.
 
-The database agent saves them in DIR/lost before it makes the old primary a
-standby (see "shortline db --help"). The file is NDJSON, a transaction a line:
-look through it, remove the lines that should stay lost, try --dry-run, and then
-import it.
+Its agent saves them in DIR/lost (see "shortline db --help"). The file is
+NDJSON, with one transaction per line. Read it, delete unwanted lines, try
+--dry-run, and then import it.
 
-Writes go to nodes of the primary region (--forward-to, their --cluster-listen
-addresses) as writes of other regions do, in the order of their first commit,
-with absolute values and with the idempotency keys of their first time. So
+The writes go to --cluster-listen addresses in the primary region. They keep
+their commit order and idempotency keys, and have absolute values. So:
+  - a queue with a newer report stays as it is,
+  - a request that its client has retried is not applied twice,
+  - you can import the same file again.
 
-  - a queue that has been reported since stays as it is,
-  - a request that its client has repeated since is not applied a second time,
-  - and the same file may be imported again.
-
-Stores and API keys are put back as they were in the file, over what has become
-of them since: leave them out with --only queues where that is not wanted. That
-a store was closed for a time is in the file for you to read, and is left out.`
+Stores and API keys in the file overwrite later changes. --only queues leaves
+them out. Temporary closings are in the file, but are not imported.`
 
 // importLostSettings are the flags of import-lost.
 type importLostSettings struct {
@@ -70,15 +66,13 @@ func newImportLostCommand(a *app) *cobra.Command {
 			"  shortline import-lost us-east-epoch-4-20261123T090000Z.ndjson --only queues --forward-to 10.2.0.7:8082",
 	}
 	f := cmd.Flags()
-	f.StringSliceVar(&s.forwardTo, "forward-to", nil, "cluster `addresses` of the primary region's nodes")
+	f.StringSliceVar(&s.forwardTo, "forward-to", nil, "send writes to these cluster `addresses` in the primary region")
 	clusterFlags(f, &s.clusterKeys, &s.identity)
-	f.StringVar(&s.deployment,
-		"deployment", "", "`name` of the deployment, to have it checked; default: that of --cluster-tls-cert")
-	f.StringSliceVar(&s.only, "only", nil, "import nothing but these `kinds`: queues, stores, keys (default: all)")
-	f.StringSliceVar(&s.stores, "only-store", nil, "import nothing but what is about the stores with these `ids`")
-	f.BoolVar(&s.dryRun, "dry-run", false, "print what would be imported and change nothing")
-	f.DurationVar(&s.timeout, "timeout", 30*time.Second,
-		"how long one write may take; one that takes longer ends the import, which can be started again")
+	f.StringVar(&s.deployment, "deployment", "", "expected deployment `name` (default: the certificate's)")
+	f.StringSliceVar(&s.only, "only", nil, "only these `kinds`: queues, stores, keys")
+	f.StringSliceVar(&s.stores, "only-store", nil, "only these store `ids`")
+	f.BoolVar(&s.dryRun, "dry-run", false, "only print what would be imported")
+	f.DurationVar(&s.timeout, "timeout", 30*time.Second, "stop if one write takes longer")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if err := s.validate(); err != nil {
 			return usagef(cmd, "%w", err)
@@ -157,9 +151,10 @@ func (a *app) importLost(ctx context.Context, s *importLostSettings, path string
 	if err != nil {
 		return err
 	}
-	forwarder, err := forward.NewForwarder(forward.ForwarderConfig{Peers: func() []forward.PeerNode {
-		return peers
-	}, ClusterKeys: s.clusterKeys, Identity: id, Timeout: s.timeout})
+	forwarder, err := forward.NewForwarder(forward.ForwarderConfig{
+		Peers:       func() []forward.PeerNode { return peers },
+		ClusterKeys: s.clusterKeys, Identity: id, Timeout: s.timeout,
+	})
 	if err != nil {
 		return fmt.Errorf("import-lost: %w", err)
 	}

@@ -44,13 +44,11 @@ interrupted, run it again with the same file and API key: no key is lost.`,
 		Args: cobra.NoArgs,
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&name, "name", "", "`name` of who or what the key is for")
-	flags.StringSliceVar(&scopes, "scope", nil, "`scope` that the key has; may be given several times")
-	flags.StringSliceVar(&stores, "store", nil,
-		"`id` of a store that queue:write is for; may be given several times (default: all)")
-	flags.StringVar(&expires, "expires", "", "when the key ends by itself: after a `time` such as 90d or 12h, "+
-		"or at the end of a day such as 2027-12-31 (default: never)")
-	flags.BoolVar(&asJSON, "json", false, "print what the API answered")
+	flags.StringVar(&name, "name", "", "`name` of the key's user")
+	flags.StringSliceVar(&scopes, "scope", nil, "the key's `scope`; repeatable")
+	flags.StringSliceVar(&stores, "store", nil, "limit queue:write to this store `id`; repeatable")
+	flags.StringVar(&expires, "expires", "", "expiry `time`, such as 90d or 12h, or a last day such as 2027-12-31")
+	flags.BoolVar(&asJSON, "json", false, "print JSON")
 	to := newAdminTarget(a, flags)
 	var each eachStore
 	each.bind(flags)
@@ -95,10 +93,10 @@ interrupted, run it again with the same file and API key: no key is lost.`,
 func newKeysListCommand(a *app) *cobra.Command {
 	var asJSON bool
 	cmd := &cobra.Command{Use: "list", Short: "list the keys, revoked ones too",
-		Long: `Lists the keys, revoked and expired ones too, with the hour (UTC) in which each was
-last used at any node of any region. That is written once a minute; a live
-connection counts when it is opened.`, Args: cobra.NoArgs}
-	cmd.Flags().BoolVar(&asJSON, "json", false, "print what the API answered")
+		Long: `Lists all keys, including revoked and expired ones. LAST USED is the hour (UTC)
+of the last use at any node. It is saved once a minute. A live connection counts
+only when it opens.`, Args: cobra.NoArgs}
+	cmd.Flags().BoolVar(&asJSON, "json", false, "print JSON")
 	to := newAdminTarget(a, cmd.Flags())
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		c, err := to.client(func(cfg *client.Config) { cfg.MaxAnswerBytes = 256 << 20 }) // a million till keys
@@ -161,12 +159,12 @@ func parseExpiry(text string, now time.Time) (time.Time, error) {
 func newKeysRotateCommand(a *app) *cobra.Command {
 	var overlap time.Duration
 	cmd := &cobra.Command{
-		Use: "rotate ID", Short: "create a successor of a key, which ends after a while", Args: cobra.ExactArgs(1),
-		Long: `Creates a key that may do what the key ID may, and prints it, once. The old one
-goes on for --overlap, so that whoever uses it can change over.`,
+		Use: "rotate ID", Short: "replace a key; the old one expires later", Args: cobra.ExactArgs(1),
+		Long: `Creates a key with the same rights as the key ID, and prints it once. The old
+key stays valid for --overlap, so that its users can switch.`,
 		Example: "  shortline keys rotate abcdefghijkmnpqr --overlap 72h",
 	}
-	cmd.Flags().DurationVar(&overlap, "overlap", 24*time.Hour, "how long the old key goes on, at most 2160h")
+	cmd.Flags().DurationVar(&overlap, "overlap", 24*time.Hour, "how long the old key stays valid, at most 2160h")
 	to := newAdminTarget(a, cmd.Flags())
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if overlap < 0 || overlap > 90*24*time.Hour {
@@ -207,7 +205,7 @@ func storesText(stores []shortline.StoreID) string {
 }
 
 func newKeysRevokeCommand(a *app) *cobra.Command {
-	cmd := &cobra.Command{Use: "revoke ID", Short: "end a key for good", Args: cobra.ExactArgs(1)}
+	cmd := &cobra.Command{Use: "revoke ID", Short: "revoke a key permanently", Args: cobra.ExactArgs(1)}
 	to := newAdminTarget(a, cmd.Flags())
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		id := args[0]

@@ -36,11 +36,10 @@ const unfinished = "Unfinished. Keep this file secret, and run shortline keys cr
 
 func (e *eachStore) bind(flags *pflag.FlagSet) {
 	flags.BoolVar(&e.on, "each-store", false, "create a till key for each store, or for each --store")
-	flags.StringVar(&e.out, "out", "till-keys.csv", "with --each-store: the `file` to write")
-	flags.StringVar(&e.server, "server", defaultServer,
-		"with --each-store: base `URL` of the service (SHORTLINE_SERVER)")
+	flags.StringVar(&e.out, "out", "till-keys.csv", "output `file` of --each-store")
+	flags.StringVar(&e.server, "server", defaultServer, "the service's `URL`, for --each-store")
 	flags.StringVar(&e.linkBase, "link-base", "",
-		"with --each-store: base `URL` at which phones reach the service (default: --server)")
+		"the service's `URL` for phones, for --each-store (default: --server)")
 }
 
 // run checks the command line, makes the keys and tells where they are.

@@ -21,11 +21,15 @@ func newNearbyCommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "nearby LAT,LNG",
 		Short: "which stores are near, and how long are their lines?",
-		Long: `Shows the stores nearest to a place, given as latitude and longitude in degrees,
-with their lines and the waits to expect now: most people wait no longer than the
-second number. "usually" stands before what is usual at this hour, where nobody has
-reported for long; "too long" where the store closes before you would be served.
-Closed stores have no line. Times are on the store's clock.`,
+		Long: `Shows the stores nearest to a latitude and longitude, with their lines and
+expected waits. Most people wait no longer than the second number.
+
+"usually" marks the usual wait at this hour, if there is no recent report. "too
+long" means that the store closes before you would be served. Closed stores have
+no line. Times are in the store's time zone.
+
+--watch prints each changed line, and the table again when other stores are
+nearest. With --json, each change is one line of JSON.`,
 		Example: `  shortline nearby 40.7580,-73.9855
   shortline nearby -33.87,151.21 --radius 2km --open-now --max-wait 10m
   shortline nearby 40.7580,-73.9855 --json | jq '.stores[0]'
@@ -33,17 +37,15 @@ Closed stores have no line. Times are on the store's clock.`,
 		Args: cobra.RangeArgs(1, 2),
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&query.Radius,
-		"radius", "", "how `far`: metres, or with a unit such as 800m, 1km, 2mi (the server's default is 5km)")
-	flags.IntVar(&query.Limit, "limit", 0, "how `many` stores, 1 to 100 (the server's default is 5)")
-	flags.StringVar(&query.Sort, "sort", "", "`order`: distance, wait or fastest (the server's default is distance)")
-	flags.BoolVar(&query.OpenNow, "open-now", false, "only stores that are open")
-	flags.Var(&maxWait, "max-wait", "only stores with an expected wait of at most this `time`: seconds, or 10m")
-	flags.StringArrayVar(&query.Tags, "tag", nil, "only stores with this `tag`; may be given several times")
+	flags.StringVar(&query.Radius, "radius", "", "`distance` in metres, or such as 1km or 2mi (default: 5km)")
+	flags.IntVar(&query.Limit, "limit", 0, "`number` of stores, 1 to 100 (default: 5)")
+	flags.StringVar(&query.Sort, "sort", "", "distance (the default), wait or fastest")
+	flags.BoolVar(&query.OpenNow, "open-now", false, "only open stores")
+	flags.Var(&maxWait, "max-wait", "longest expected wait, in seconds or such as 10m")
+	flags.StringArrayVar(&query.Tags, "tag", nil, "only stores with this `tag`; repeatable")
 	flags.StringVar(&query.Brand, "brand", "", "only stores of this `brand`")
-	flags.BoolVar(&asJSON, "json", false, "print what the API answered; with --watch a line of JSON for each change")
-	flags.BoolVar(&watching, "watch", false,
-		"go on: print each line that changes, and the table again when other stores are near, until Ctrl-C")
+	flags.BoolVar(&asJSON, "json", false, "print JSON")
+	flags.BoolVar(&watching, "watch", false, "keep printing changes, until Ctrl-C")
 	to := newTarget(a, flags, false)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		at, err := geo.ParsePoint(strings.Join(args, ","))

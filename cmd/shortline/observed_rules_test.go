@@ -109,28 +109,6 @@ func (t told) find(name string) *toldMetric {
 	return nil
 }
 
-// alertsOn are the alerts that read each metric, also through recorded ones.
-func alertsOn(records, alerts []rule) map[string][]string {
-	through := map[string][]string{}
-	for _, r := range records {
-		through[r.Record] = metricsIn(r.Expr)
-	}
-	on := map[string][]string{}
-	for _, a := range alerts {
-		for _, name := range metricsIn(a.Expr) {
-			for _, n := range append(through[name], name) {
-				for _, suffix := range []string{"_bucket", "_count", "_sum"} {
-					n = strings.TrimSuffix(n, suffix)
-				}
-				if !slices.Contains(on[n], a.Alert) {
-					on[n] = append(on[n], a.Alert)
-				}
-			}
-		}
-	}
-	return on
-}
-
 // testRules holds that every rule reads what is told, and that every dashboard does.
 func (w *world) testRules(told told) {
 	records, alerts := readRules(w)

@@ -13,24 +13,22 @@ import (
 	"github.com/shortline/shortline/internal/plan"
 )
 
-const planHelp = `Tells what a deployment needs: nodes, memory, Redis, PostgreSQL, bandwidth, the
-cost of a month, and how available it is. It asks nobody and changes nothing.
+const planHelp = `Estimates a deployment's nodes, memory, Redis, PostgreSQL, bandwidth, monthly
+cost and availability. It works offline and changes nothing.
 
-Begin with a preset and say what is different:
-
-  small  10,000 stores, 1,000,000 people connected, an update a store and minute
-  large  10,000,000 stores, 500 million updates a day, 100 reads a write, five
+Begin with a preset, and override what differs:
+  small  10,000 stores, 1,000,000 people connected, an update per store per minute
+  large  10,000,000 stores, 500 million updates a day, 100 reads per write, five
          years of history, every update archived
 
---explain shows each formula with its numbers, and where each figure is from:
-measured on Shortline, estimated, or chosen as a margin. Any figure is changed with
---figure NAME=VALUE, such as --figure cpu_share=0.7.
+--explain shows each formula, and whether a figure is measured, estimated or a
+chosen margin. Override a figure like this: --figure cpu_share=0.7.
 
-Prices are examples, of the day that is shown, and not kept up to date. For your
-own: shortline plan --print-prices > prices.yaml, edit, and --prices prices.yaml.
+Prices are examples from the date shown. To use your own, save the output of
+--print-prices, edit it, and pass it with --prices.
 
-GiB is 2^30 bytes (memory, volumes), GB is 10^9 bytes (networks, buckets), and Mbit/s
-are 10^6 bits a second. A year has 365 days, so 99 % is 3.65 days of a year.`
+GiB is 2^30 bytes (memory, volumes), GB is 10^9 bytes (networks, buckets), and
+Mbit/s is 10^6 bits a second. A year has 365 days, so 99 % allows 3.65 days down.`
 
 // planFlags are the flags of plan. They override a preset.
 type planFlags struct {
@@ -44,37 +42,33 @@ type planFlags struct {
 func newPlanCommand(a *app) *cobra.Command {
 	var p planFlags
 	cmd := &cobra.Command{
-		Use: "plan", Short: "what does it take? nodes, memory, bandwidth, cost, availability", Long: planHelp,
+		Use: "plan", Short: "estimate nodes, memory, bandwidth, cost and availability", Long: planHelp,
 		Args: cobra.NoArgs,
 		Example: `  shortline plan --preset small
   shortline plan --preset large --keep-years 1 --explain
   shortline plan --stores 3000 --people 20000 --update-every 30 --regions 2 -o json`,
 	}
 	f := cmd.Flags()
-	f.StringVar(&p.preset, "preset", "small", "small or large: what holds for everything that is not given")
-	f.Float64Var(&p.in.Stores, "stores", 0, "how many `stores` there are")
-	f.Float64Var(&p.in.People, "people", 0, "`people` who are connected at once at the busiest")
-	f.Float64Var(&p.in.Follows, "follows", 0, "`stores` that one of them follows")
-	f.Float64Var(&p.in.SearchesPerH, "searches-per-hour", 0, "searches an `hour` of one of them")
-	f.Float64Var(&p.in.UpdateEveryS, "update-every", 0, "mean `seconds` between two updates of one store")
-	f.Float64Var(&p.in.EventsPerDay, "events-per-day", 0,
-		"updates a `day` of all stores together, instead of --update-every")
-	f.Float64Var(&p.in.ReadsPerWrite, "reads-per-write", 0, "`reads` a write, beside the searches of connected people")
-	f.Float64Var(&p.in.Peak, "peak", 0, "how many `times` the mean the busiest hour has")
-	f.Float64Var(&p.in.Regions, "regions", 0, "how many `regions`")
-	f.Float64Var(&p.in.RegionsLost, "regions-lost", 0,
-		"how many `regions` may be gone while the others bear everything")
+	f.StringVar(&p.preset, "preset", "small", "small or large; sets the other defaults")
+	f.Float64Var(&p.in.Stores, "stores", 0, "`number` of stores")
+	f.Float64Var(&p.in.People, "people", 0, "peak `number` of connected people")
+	f.Float64Var(&p.in.Follows, "follows", 0, "`stores` that each person follows")
+	f.Float64Var(&p.in.SearchesPerH, "searches-per-hour", 0, "`searches` per person")
+	f.Float64Var(&p.in.UpdateEveryS, "update-every", 0, "mean `seconds` between a store's updates")
+	f.Float64Var(&p.in.EventsPerDay, "events-per-day", 0, "total `updates`, instead of --update-every")
+	f.Float64Var(&p.in.ReadsPerWrite, "reads-per-write", 0, "`reads` besides those of connected people")
+	f.Float64Var(&p.in.Peak, "peak", 0, "`ratio` of the busiest hour to the mean")
+	f.Float64Var(&p.in.Regions, "regions", 0, "`number` of regions")
+	f.Float64Var(&p.in.RegionsLost, "regions-lost", 0, "`regions` that may be down at once")
 	f.Float64Var(&p.in.KeptYears, "keep-years", 0, "`years` of hourly history")
-	f.BoolVar(&p.in.ArchiveEvents, "archive-events", false, "keep every update that long too, in a bucket")
+	f.BoolVar(&p.in.ArchiveEvents, "archive-events", false, "keep every update for --keep-years, in a bucket")
 	f.Float64Var(&p.roundTripMS, "round-trip-ms", 0, "`milliseconds` to the nearest standby and back")
-	f.Float64Var(&p.in.Availability, "region-availability", 0,
-		"`per cent` of the time in which a region is up, such as 99.9")
-	f.Float64Var(&p.in.OutagesPerYear, "outages-per-year", 0, "`outages` of a region in a year")
-	f.StringToStringVar(&p.figures, "figure", nil,
-		"`name=value` of a figure that is other than --explain shows it; may be given several times")
-	f.StringVar(&p.prices, "prices", "", "`file` with prices, instead of the examples")
-	f.BoolVar(&p.printPrices, "print-prices", false, "print the example prices as YAML, and nothing else")
-	f.BoolVar(&p.explain, "explain", false, "show each formula with its numbers, and where each figure is from")
+	f.Float64Var(&p.in.Availability, "region-availability", 0, "a region's uptime in `percent`")
+	f.Float64Var(&p.in.OutagesPerYear, "outages-per-year", 0, "`outages` per region")
+	f.StringToStringVar(&p.figures, "figure", nil, "override a figure of --explain, as `name=value`; repeatable")
+	f.StringVar(&p.prices, "prices", "", "`file` with your own prices")
+	f.BoolVar(&p.printPrices, "print-prices", false, "only print the example prices, as YAML")
+	f.BoolVar(&p.explain, "explain", false, "show formulas, figures and sources")
 	outputFlag(f, &p.output)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if p.printPrices {

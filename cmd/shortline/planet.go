@@ -25,26 +25,21 @@ import (
 	"github.com/shortline/shortline/storefile"
 )
 
-const planetHelp = `Run whole regions on this machine, from the PostgreSQL (15 or newer) and Redis
-(7 or newer) that are installed: for each region a Postgres, a Redis Cluster of
-three masters, and edge nodes. The first region's Postgres is the primary, the
-others are its streaming standbys; a commit waits for one of them (--async does
-not). Database agents, gossip and the control plane run as they do anywhere: kill
-a region, and another takes over. Two regions get a witness. All of it listens on
-loopback, on ports that are free.
+const planetHelp = `Run whole regions on this machine, with the installed PostgreSQL (15 or newer)
+and Redis (7 or newer). Each region has a database with its agent, three Redis
+masters, and nodes. The first region is primary, and a commit waits for one
+standby unless you give --async. Kill a region, and another takes over. Two
+regions get a witness. Everything listens on free loopback ports.
 
-It prints every address to stderr, what the parts print with their name before
-each line, and "ready URL" to stdout once all regions serve. DIR/planet.json
-tells programs what runs where, and is kept true: a part that has ended has null
-for its process. Such a part is told, and stays down.
+Addresses and the output of all processes go to stderr. "ready URL" goes to
+stdout once all regions serve. DIR/planet.json lists the current addresses and
+processes for scripts. A dead process is reported, shows null there, and stays
+down. Only PostgreSQL is restarted, by its agent. As root, the databases run as
+the user postgres.
 
-Ctrl-C or SIGTERM ends everything and removes the folder, unless --keep; so does
-the end of this process by any other means. As root, the databases run as the
-user postgres.
-
-With --keep the folder stays. Name it again with --dir, and the same planet goes
-on: its stores, queues, keys and primary, also after a kill -9 of all of it. It is
-kept again.`
+When this process ends in any way, everything stops and the folder is removed.
+With --keep the folder stays. Pass it as --dir to continue with the same stores,
+queues, keys and primary, even after kill -9. It is then kept again.`
 
 // planetSettings are the flags of planet.
 type planetSettings struct {
@@ -68,22 +63,19 @@ func newPlanetCommand(a *app) *cobra.Command {
 		},
 	}
 	f := cmd.Flags()
-	f.StringVar(&s.o.Dir,
-		"dir", "", "`folder` for everything: a new or empty one, or one that --keep left (default: a temporary one)")
-	f.BoolVar(&s.o.Keep, "keep", false, "leave the folder there at the end")
-	f.StringSliceVar(&s.regions, "regions", as[string](planet.DefaultRegions()),
-		"`names` of the regions; the first takes writes")
-	f.IntVar(&s.o.Nodes, "nodes", 2, "nodes a region")
-	f.BoolVar(&s.o.WAN, "wan", false,
-		"delay TCP between regions, all but gossip, by the round trips there are between the real places")
-	f.BoolVar(&s.o.Async, "async", false, "acknowledge writes before another region has them")
-	f.StringVar(&s.o.Stores,
-		"stores", "", "import the stores of this `file` instead of the demo stores, in any form that import reads")
+	f.StringVar(&s.o.Dir, "dir", "", "an empty `folder`, or one left by --keep (default: temporary)")
+	f.BoolVar(&s.o.Keep, "keep", false, "keep the folder at the end")
+	f.StringSliceVar(&s.regions, "regions", as[string](planet.DefaultRegions()), "region `names`; the first is primary")
+	f.IntVar(&s.o.Nodes, "nodes", 2, "nodes per region")
+	f.BoolVar(&s.o.WAN, "wan", false, "add real round trips between regions, except for gossip")
+	f.BoolVar(&s.o.Async, "async", false,
+		"acknowledge writes before another region has them; only applies to a new cluster")
+	f.StringVar(&s.o.Stores, "stores", "", "import this `file` instead of the demo stores")
 	f.StringVar(&s.streets, "map", "", mapUsage)
 	f.BoolVar(&s.simulate, "simulate", false,
-		"move the queues of the stores with a daily rhythm; overwrites what is reported for them")
-	f.Float64Var(&s.rate, "simulate-rate", 200, "simulated updates a second over all stores")
-	f.StringVar(&s.o.Program, "program", "", "shortline `binary` that the nodes run (default: this one)")
+		"simulate queues for the stores present at the start; overwrites real reports")
+	f.Float64Var(&s.rate, "simulate-rate", 200, "total simulated updates per second")
+	f.StringVar(&s.o.Program, "program", "", "`binary` for the nodes (default: this one)")
 	return cmd
 }
 

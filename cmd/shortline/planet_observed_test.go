@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"net/http"
@@ -88,7 +87,6 @@ func writtenGeoIP(t *testing.T, db *mmdbwriter.Tree) string {
 type toldMetric struct {
 	kind   string // the Prometheus type
 	labels []string
-	help   string
 	by     []string        // the kinds of processes that export it
 	values map[string]bool // each "label=value" seen; nil if unknown
 }
@@ -97,11 +95,8 @@ type told map[string]*toldMetric
 
 // rareMetrics appear only with data that a test cannot produce in a minute.
 var rareMetrics = told{
-	"shortline_forecast_error_people": {"gauge", []string{"forecast", "horizon_hours"},
-		"Mean absolute error of hourly forecasts, by horizon and by who forecasts: the model, " +
-			"the same hour last week, or as it is.", []string{"node"}, nil},
-	"shortline_forecast_band_coverage_ratio": {"gauge", []string{"horizon_hours"},
-		"Share of hours within the forecast's 80 % band, by horizon.", []string{"node"}, nil},
+	"shortline_forecast_error_people":        {"gauge", []string{"forecast", "horizon_hours"}, []string{"node"}, nil},
+	"shortline_forecast_band_coverage_ratio": {"gauge", []string{"horizon_hours"}, []string{"node"}, nil},
 }
 
 // told asks every process of the planet for its metrics.
@@ -119,9 +114,7 @@ func (w *world) told() told {
 			}
 			m := all[name]
 			if m == nil {
-				m = &toldMetric{
-					kind: strings.ToLower(f.GetType().String()), help: f.GetHelp(), values: map[string]bool{},
-				}
+				m = &toldMetric{kind: strings.ToLower(f.GetType().String()), values: map[string]bool{}}
 				all[name] = m
 			}
 			if !slices.Contains(m.by, who) {
@@ -169,8 +162,10 @@ func (w *world) scrape(url string) map[string]*dto.MetricFamily {
 	return families
 }
 
-const metricsPage, metricsTable = "../../docs/metrics.md", "| name | type | labels | told by | meaning | alerts |\n" +
-	"|---|---|---|---|---|---|\n"
+const (
+	metricsPage  = "../../docs/metrics.md"
+	metricsTable = "| from | prefix | names and labels |\n|---|---|---|\n"
+)
 
 // testMetricsPage checks that the page lists exactly the metrics that the processes export.
 func (w *world) testMetricsPage(told told) {
@@ -210,23 +205,40 @@ func lineSet(text string) map[string]bool {
 	return set
 }
 
-// table is the page's table.
+// table is the page's table. Metrics of the same processes share a row if their names begin with the same word.
+// The page derives a metric's type from its name, so table checks that rule.
 func (t told) table(tb testing.TB) string {
-	var b strings.Builder
-	on := alertsOn(readRules(tb))
+	family := func(name string) string {
+		word, _, _ := strings.Cut(strings.TrimPrefix(name, "shortline_"), "_")
+		return word + "_"
+	}
+	sizes := map[string]int{}
+	for name, m := range t {
+		sizes[fmt.Sprint(m.by, family(name))]++
+	}
+	rows := map[string][]string{}
 	for _, name := range slices.Sorted(maps.Keys(t)) {
-		m := t[name]
-		fmt.Fprintf(&b, "| `%s` | %s | %s | %s | %s | %s |\n", name, m.kind, cmp.Or(strings.Join(m.labels, ", "), "–"),
-			strings.Join(m.by, ", "), strings.ReplaceAll(m.help, "|", `\|`), alertLinks(on[name]))
+		m, entry, prefix := t[name], strings.TrimPrefix(name, "shortline_"), "none"
+		if rest, ok := strings.CutPrefix(entry, family(name)); ok && sizes[fmt.Sprint(m.by, family(name))] > 1 {
+			entry, prefix = rest, "`"+family(name)+"`"
+		}
+		if m.labels != nil {
+			entry += "{" + strings.Join(m.labels, ",") + "}"
+		}
+		entry = "`" + entry + "`"
+		switch total := strings.HasSuffix(name, "_total"); {
+		case m.kind == "histogram" && !total:
+			entry += " (H)"
+		case m.kind == "counter" && total, m.kind == "gauge" && !total:
+		default:
+			tb.Errorf("%s is a %s, which its name does not say", name, m.kind)
+		}
+		row := strings.Join(m.by, ", ") + " | " + prefix
+		rows[row] = append(rows[row], entry)
+	}
+	var b strings.Builder
+	for _, row := range slices.Sorted(maps.Keys(rows)) {
+		fmt.Fprintf(&b, "| %s | %s |\n", row, strings.Join(rows[row], ", "))
 	}
 	return b.String()
-}
-
-// alertLinks names alerts by what is their own, with a link to the runbook.
-func alertLinks(names []string) string {
-	for i, name := range names {
-		names[i] = fmt.Sprintf("[%s](operations/alerts.md#%s)",
-			strings.TrimPrefix(name, "Shortline"), strings.ToLower(name))
-	}
-	return strings.Join(names, ", ")
 }

@@ -32,15 +32,14 @@ func newQueueSetCommand(a *app) *cobra.Command {
 	var asJSON bool
 	cmd := &cobra.Command{
 		Use:   "set ID PEOPLE|WAIT|unknown|closed|open",
-		Short: "report how the line is",
-		Long: `Reports how the line of a store is: how many people wait, or where nobody counts
-heads how long one waits. With --delta it says how many more or fewer there are.
+		Short: "report a store's line",
+		Long: `Reports a store's line: the number of people, or the wait if nobody counts them.
+--delta changes the number instead.
 
-"unknown" takes the last report back: better no number than a wrong one. "closed"
-says that the store takes nobody for the rest of today, or for the time after it,
-whatever its hours say; "open" ends that.
+"unknown" withdraws the last report. "closed" overrides the opening hours for
+the rest of today, or for the given time. "open" ends that.
 
-What was observed before the report that is stored is not applied; that is a failure.`,
+The command fails if the stored report is newer than this one.`,
 		Example: `  shortline queue set 1001-100019 7
   shortline queue set 1001-100019 --delta -1
   shortline queue set 1001-100019 15m
@@ -49,12 +48,10 @@ What was observed before the report that is stored is not applied; that is a fai
 		Args: cobra.RangeArgs(1, 3),
 	}
 	flags := cmd.Flags()
-	flags.IntVar(&delta, "delta", 0, "change the length by this `number` instead")
-	flags.StringVar(&observed,
-		"observed-at", "", "when it was seen, a `time` such as 2026-11-23T09:00:00Z (default: now)")
-	flags.StringVar(&key,
-		"idempotency-key", "", "`text` that makes repetitions of this report count once (default: a new one)")
-	flags.BoolVar(&asJSON, "json", false, "print what the API answered")
+	flags.IntVar(&delta, "delta", 0, "change the length by this `number`")
+	flags.StringVar(&observed, "observed-at", "", "RFC 3339 `time` of the observation (default: now)")
+	flags.StringVar(&key, "idempotency-key", "", "`text` that makes retries count once (default: random)")
+	flags.BoolVar(&asJSON, "json", false, "print JSON")
 	to := newTarget(a, flags, true)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		update, err := parseReport(args, cmd.Flags().Changed("delta"), delta, observed, time.Now())
@@ -184,7 +181,7 @@ func (r *lineReport) say(what string, rest []string, now time.Time) error {
 func newQueueGetCommand(a *app) *cobra.Command {
 	var asJSON bool
 	cmd := &cobra.Command{Use: "get ID", Short: "how long is the line?", Args: cobra.ExactArgs(1)}
-	cmd.Flags().BoolVar(&asJSON, "json", false, "print what the API answered")
+	cmd.Flags().BoolVar(&asJSON, "json", false, "print JSON")
 	to := newTarget(a, cmd.Flags(), false)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		ids, err := parseIDs(args)
@@ -230,15 +227,18 @@ func newQueueWatchCommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "watch ID...",
 		Short: "follow lines: print one whenever it changes, until Ctrl-C",
-		Long: `Prints the lines of stores, and each one again whenever it changes: by a report, as
-a report grows old, and when the store opens or closes. The service
-sends the changes over a WebSocket; when it goes away the next region takes its
-place. Where no WebSocket can be had (an older service, or a proxy in between),
-or with --interval, it asks again and again instead.`,
+		Long: `Prints the lines of stores, and prints a line again when it changes: after a
+report, as a report ages, and when the store opens or closes. With --json, each
+change is one line of JSON.
+
+Changes come over a WebSocket. If the region fails, the next one takes over. The
+command polls instead if you give --interval, or if an old service or a proxy
+allows no WebSocket.`,
 		Args: cobra.MinimumNArgs(1),
 	}
-	cmd.Flags().DurationVar(&interval, "interval", time.Second, "ask this often, instead of following the live stream")
-	cmd.Flags().BoolVar(&asJSON, "json", false, "print a line of JSON for each change")
+	cmd.Flags().DurationVar(&interval, "interval", time.Second,
+		"if given, poll this often instead of using the live stream")
+	cmd.Flags().BoolVar(&asJSON, "json", false, "print JSON")
 	to := newTarget(a, cmd.Flags(), false)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		ids, err := parseIDs(args)

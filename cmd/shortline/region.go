@@ -22,20 +22,19 @@ import (
 	"github.com/shortline/shortline/regions"
 )
 
-const regionHelp = `Shows the regions and moves them: which takes writes, which are in service.
+const regionHelp = `Shows the regions, moves the primary, and takes regions out of service.
 
-Each verb first asks the control plane what would happen, shows it, and asks
-before it acts; --yes does not ask, --dry-run only shows. A verb that a rule
-speaks against is refused with the rule's name. Some rules can be overridden
-with --force RULE and a --reason; then the region's name has to be typed out,
-or given as --confirm. All of it is in the history.`
+Each command shows its plan and asks before it acts. --yes skips the question,
+and --dry-run only shows the plan. A refusal names the rule behind it. You can
+override some rules with --force RULE and a --reason. You must then type the
+region's name, or give it as --confirm. The history records all of this.`
 
 func newRegionCommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{Use: "region", Short: "show regions, and move the primary", Long: regionHelp}
 	verbs := []verbSpec{
 		{verb: regions.VerbDrain, use: "drain REGION", short: "take a region out of service", arg: true,
-			long: "Sends the region's clients elsewhere, takes it out of the sync set, and then it is\ndrained. " +
-				"The primary is not drained: switch over first. One region stays on."},
+			long: "Sends the region's clients elsewhere, and removes it from the sync set. You\n" +
+				"cannot drain the last active region, or the primary: switch over first."},
 		{verb: regions.VerbUndrain, use: "undrain REGION", short: "put a region back into service", arg: true,
 			long: "Puts a drained region back into service, and lets one that came back from a\n" +
 				"failure become primary again."},
@@ -43,24 +42,23 @@ func newRegionCommand(a *app) *cobra.Command {
 			long: "Moves the primary to another region that is caught up. Writes wait for less than a\nsecond, " +
 				"plus some round trips between the regions; nothing is lost. A step that\ntakes too long rolls back."},
 		{verb: regions.VerbFailover, use: "failover --to REGION",
-			short: "make another region primary, the old one being gone", to: true,
+			short: "replace a primary that is gone", to: true,
 			long: "Makes another region primary without the old one. Every standby that may have\n" +
-				"confirmed a write has to answer, and the one with the most becomes primary.\n" +
-				"--allow-data-loss goes on without those that are silent: acknowledged writes may\n" +
-				"be lost, and the region's name has to be typed out."},
-		{verb: regions.VerbRebuild, use: "rebuild REGION", short: "copy a region's database anew from the primary",
+				"confirmed a write must answer. --allow-data-loss ignores silent ones. That may\n" +
+				"lose acknowledged writes, so you must type the region's name."},
+		{verb: regions.VerbRebuild, use: "rebuild REGION", short: "copy a region's database again from the primary",
 			arg: true,
-			long: "Replaces the database of a standby by a new copy of the primary's, where it is damaged\n" +
-				"or does not follow. Writes that only it has are saved first, in the folder lost of its\nagent. " +
-				"The old data stays until the copy is complete, and is removed then; where the\n" +
-				"disk has no room for both it goes before, if the primary has all of it."},
-		{verb: regions.VerbPause, use: "pause", short: "let no failover happen by itself",
+			long: "Replaces a damaged or stuck standby with a new copy of the primary. The agent\n" +
+				"first saves writes that only the standby has, in its folder lost. It deletes the\n" +
+				"old data after the copy; or before, if space is short and the primary has all of\n" +
+				"it."},
+		{verb: regions.VerbPause, use: "pause", short: "pause automatic failovers",
 			long: "Stops automatic failovers and practice switchovers until \"shortline region resume\"."},
-		{verb: regions.VerbResume, use: "resume", short: "let failovers happen by themselves again",
+		{verb: regions.VerbResume, use: "resume", short: "resume automatic failovers",
 			long: "Ends what \"shortline region pause\" began."},
 		{verb: regions.VerbAck, use: "ack", short: "acknowledge the last automatic failover",
-			long: "Says that people " +
-				"know of the last automatic failover. Until then, and for an hour,\nno other happens by itself."},
+			long: "Acknowledges the last automatic failover. Otherwise there is no second automatic\n" +
+				"failover for an hour."},
 	}
 	cmd.AddCommand(newRegionListCommand(a), newRegionExplainCommand(a), newRegionHistoryCommand(a),
 		newRegionWatchCommand(a), newRegionSettingsCommand(a))
@@ -72,7 +70,7 @@ func newRegionCommand(a *app) *cobra.Command {
 
 // outputFlag binds -o.
 func outputFlag(f *pflag.FlagSet, out *string) {
-	f.StringVarP(out, "output", "o", "table", "`form` of the answer: table or json")
+	f.StringVarP(out, "output", "o", "table", "`format`: table or json")
 }
 
 func checkOutput(cmd *cobra.Command, out string) error {
@@ -113,21 +111,20 @@ func (v verbSpec) command(a *app) *cobra.Command {
 	f := cmd.Flags()
 	r.target = newAdminTarget(a, f)
 	outputFlag(f, &r.output)
-	f.StringVar(&r.reason, "reason", "", "`why`, for the history")
-	f.BoolVar(&r.dryRun, "dry-run", false, "show what would happen, and change nothing")
+	f.StringVar(&r.reason, "reason", "", "`text` for the history")
+	f.BoolVar(&r.dryRun, "dry-run", false, "only show what would happen")
 	f.BoolVar(&r.yes, "yes", false, "do not ask before acting")
-	f.BoolVar(&r.wait, "wait", true, "wait until it is done; --wait=false returns once it has begun")
+	f.BoolVar(&r.wait, "wait", true, "wait until it is done")
 	f.DurationVar(&r.timeout, "timeout", 2*time.Minute, "how long to wait")
 	if v.arg || v.to {
-		f.StringSliceVar(&r.force, "force", nil, "`rule` to override, by its name; may be given several times")
-		f.StringVar(&r.confirm, "confirm", "", "the region's `name`, instead of typing it for what is forced")
+		f.StringSliceVar(&r.force, "force", nil, "`rule` to override; repeatable")
+		f.StringVar(&r.confirm, "confirm", "", "the region's `name`, instead of typing it when you force")
 	}
 	if v.to {
 		f.StringVar(&r.region, "to", "", "`region` that becomes primary")
 	}
 	if v.verb == regions.VerbFailover {
-		f.BoolVar(&r.lossy, "allow-data-loss", false,
-			"go on without those that may have confirmed writes and are silent")
+		f.BoolVar(&r.lossy, "allow-data-loss", false, "ignore silent regions that may have confirmed writes")
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if v.arg {

@@ -16,15 +16,15 @@ import (
 	"github.com/shortline/shortline/regions"
 )
 
-const settingsHelp = `Shows the settings of every region's PostgreSQL, or changes them everywhere, in the
-order that leaves each standby able to take over. They win over --db-setting.
-NAME= takes a setting back.
+const settingsHelp = `Shows or changes PostgreSQL's settings in all regions. The order of the changes
+keeps each standby able to take over. These settings override --db-setting.
+NAME= removes one.
 
-Some need a restart of PostgreSQL. --restart restarts the standbys that wait for
-one, one after another, while writes go on. The primary's server is restarted by a
-switchover, or by --restart-primary, while writes wait.
+Some settings need a restart. --restart restarts the standbys one at a time,
+while writes continue. The primary restarts in a switchover, or with
+--restart-primary, while writes wait.
 
-A command that was interrupted can be given again: it goes on.`
+If the command is interrupted, run it again to continue.`
 
 // settingsRun is one change of settings.
 type settingsRun struct {
@@ -44,9 +44,9 @@ func newRegionSettingsCommand(a *app) *cobra.Command {
 	f := cmd.Flags()
 	r.target = newAdminTarget(a, f)
 	outputFlag(f, &r.output)
-	f.BoolVar(&r.restart, "restart", false, "restart the standbys that wait for it, one after another")
-	f.BoolVar(&r.whole, "restart-primary", false, "restart the primary's server, too")
-	f.DurationVar(&r.timeout, "timeout", 10*time.Minute, "how long to wait for servers that are restarted")
+	f.BoolVar(&r.restart, "restart", false, "restart standbys that need it, one at a time")
+	f.BoolVar(&r.whole, "restart-primary", false, "restart the primary too")
+	f.DurationVar(&r.timeout, "timeout", 10*time.Minute, "how long to wait for restarts")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		for _, arg := range args {
 			name, value, ok := strings.Cut(arg, "=")

@@ -23,13 +23,12 @@ func newRegionWatchCommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "watch",
 		Short: "follow the regions on the whole screen, until Ctrl-C",
-		Long: `Shows the regions, what is under way, and the latest of the history, and again
-whenever something changes. Where the output is no terminal it prints a line for
-each change of what matters instead.`,
+		Long: `Shows the regions, the running operation and recent history, and keeps them up
+to date. Without a terminal, it prints one line for each important change.`,
 		Args: cobra.NoArgs,
 	}
 	to := newAdminTarget(a, cmd.Flags())
-	cmd.Flags().DurationVar(&interval, "interval", 500*time.Millisecond, "how often to ask")
+	cmd.Flags().DurationVar(&interval, "interval", 500*time.Millisecond, "how often to poll")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if interval <= 0 {
 			return usagef(cmd, "--interval must be greater than 0")

@@ -44,7 +44,7 @@ func newRootCommand(a *app) *cobra.Command {
 	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
 		return &usageError{err: err, command: cmd.CommandPath()}
 	})
-	root.PersistentFlags().String("config", "", "YAML `file` with settings, named like the flags (SHORTLINE_CONFIG)")
+	root.PersistentFlags().String("config", "", "YAML `file` of settings, named like the flags")
 	root.AddCommand(
 		newCACommand(a),
 		newControlCommand(a),

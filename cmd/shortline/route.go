@@ -18,7 +18,7 @@ import (
 )
 
 func newRouteCommand(a *app) *cobra.Command {
-	cmd := &cobra.Command{Use: "route", Short: "which region serves whom"}
+	cmd := &cobra.Command{Use: "route", Short: "explain and export the routing of clients"}
 	cmd.AddCommand(newRouteExplainCommand(a), newRouteExportCommand(a))
 	return cmd
 }
@@ -28,13 +28,12 @@ func newRouteExplainCommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "explain IP|LAT,LNG",
 		Short: "which region would a client be sent to, and why?",
-		Long: `Asks a node for the regions in the order that a client with that address, or at
-that place, is given by /v1/route, DNS and redirects alike. Where an address is
-is known only to nodes that have a database (serve --geoip).`,
+		Long: `Shows the order of regions for a client with this address or place. /v1/route,
+DNS and redirects all use this order. A node needs --geoip to locate an address.`,
 		Example: "  shortline route explain 203.0.113.9\n  shortline route explain 51.5,-0.1",
 		Args:    cobra.RangeArgs(1, 2),
 	}
-	cmd.Flags().BoolVar(&asJSON, "json", false, "print what the API answered")
+	cmd.Flags().BoolVar(&asJSON, "json", false, "print JSON")
 	to := newAdminTarget(a, cmd.Flags())
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		text := strings.TrimSpace(strings.Join(args, ","))
@@ -92,10 +91,10 @@ func newRouteExportCommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "export gdnsd|powerdns|route53",
 		Short: "write the regions for another DNS server",
-		Long: `Writes the regions, their places and their nodes' public addresses as another
-server's configuration, for those who do not want to run serve --dns-listen:
-gdnsd's geoip plugin, LUA records of PowerDNS, or a change batch for Amazon Route
-53 with geoproximity. Drained regions are left out. Run it again when nodes come or go.`,
+		Long: `Writes the regions and their public addresses for another DNS server, as an
+alternative to serve --dns-listen. It supports gdnsd's geoip plugin, PowerDNS
+LUA records, and Amazon Route 53 geoproximity. Drained regions are left out. Run
+it again when nodes change.`,
 		Example:   "  shortline route export route53 --zone stores.example.org",
 		Args:      cobra.ExactArgs(1),
 		ValidArgs: []string{"gdnsd", "powerdns", "route53"},

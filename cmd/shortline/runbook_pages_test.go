@@ -18,12 +18,12 @@ import (
 // pages lists all pages of docs/operations. They run in this order on one planet.
 var pages = []page{
 	{name: "README"},
-	{name: "alerts", long: true, before: func(w *world) {
-		w.moveTo("eu-west")
-	}, after: map[int]func(*world){1: (*world).well}},
+	{name: "alerts", long: true,
+		before: func(w *world) { w.moveTo("eu-west") },
+		after:  map[int]func(*world){1: (*world).well}},
 	{name: "managed", none: "it has no commands; what it says of a server is tested in replication/postgres"},
 	{name: "nodes", none: "TestPagesStartNodes runs the commands that start nodes"},
-	{name: "restore", none: "TestPlanetRestoresABackupOfAnOlderEpoch runs its commands"},
+	{name: "restore", none: "TestPlanetRestoresABackupOfAnOlderEpoch runs its commands for several regions"},
 	{name: "proxies", shell: `shortline() { settings "$@"; }`}, // TestProxies runs its configurations
 	{name: "postgres-major", none: "TestMajorOfOneRegion and TestMajorOfSeveralRegions run its commands"},
 	{name: "sizing"},
@@ -36,9 +36,10 @@ var pages = []page{
 	{name: "routing", shell: "mkdir -p etc/gdnsd/zones etc/powerdns/pdns.d", cannot: map[string]string{
 		"gdnsd": "it is not installed", "gdnsdctl": "it is not installed", "pdnsutil": "it is not installed",
 		"aws": "it needs an account"}},
-	{name: "keys", after: map[int]func(*world){
-		1: (*world).takeCertificates, 2: (*world).takeCertificates, 4: (*world).takeCertificates,
-	},
+	{name: "keys",
+		after: map[int]func(*world){
+			1: (*world).takeCertificates, 2: (*world).takeCertificates, 4: (*world).takeCertificates,
+		},
 		shell: "ID=$(shortline keys create --name old --scope queue:write | cut -d_ -f2)",
 		cannot: map[string]string{
 			"psql": "it asks at a terminal; TestPlanetChangesTheReplicationPassword does the same",
@@ -50,10 +51,9 @@ var pages = []page{
 		before: func(w *world) { w.moveTo("ap-southeast") }, after: map[int]func(*world){4: (*world).well},
 		shell: "export SHORTLINE_CA_DIR=new; : >roles.sql"},
 	{name: "upgrade", long: true,
-		at: []string{"eu-west us-east ap-southeast", "us-east ap-southeast", "us-east", "eu-west"},
-		before: func(w *world) {
-			w.moveTo("eu-west")
-		}, after: map[int]func(*world){1: (*world).well, 2: (*world).well}},
+		at:     []string{"eu-west us-east ap-southeast", "us-east ap-southeast", "us-east", "eu-west"},
+		before: func(w *world) { w.moveTo("eu-west") },
+		after:  map[int]func(*world){1: (*world).well, 2: (*world).well}},
 	{name: "failover", long: true,
 		at: []string{"us-east", "us-east", "us-east", "us-east", "us-east", "eu-west", "us-east"},
 		before: func(w *world) {

@@ -16,28 +16,30 @@ import (
 	"github.com/shortline/shortline/internal/node"
 )
 
-const serveHelp = `Run one node: stores, live queues and the API, from one data folder.
+const serveHelp = `Run one node: stores, live queues and the API.
 
-With no flags it needs nothing else: an embedded database in ./shortline-data,
-one region called "local", the API on 127.0.0.1:8080, and the admin port
-(readiness, metrics, profiles, keys) on 127.0.0.1:8081. The first start makes an
-admin key in DATA/admin.key, and shows it where it runs in a terminal.
+Without flags it creates an embedded database in ./shortline-data, in one region
+called "local". The API is on 127.0.0.1:8080. The admin port (readiness,
+metrics, profiles, keys) is on 127.0.0.1:8081. The first start saves an admin
+key in DATA/admin.key, and shows it if it runs in a terminal.
 
-Once the node answers it prints one line "ready URL" to stdout. Everything else
-goes to stderr. Ctrl-C or SIGTERM lets requests under way finish and ends it.
+The node prints "ready URL" to stdout once it answers. Everything else goes to
+stderr. After Ctrl-C or SIGTERM, it finishes running requests and exits.
 
-Whoever reaches the admin port on a loopback address is an operator; on any
-other address the port asks for a key with the scope admin.
+On loopback, the admin port trusts every caller. On other addresses it needs a
+key with the scope admin.
 
-With --postgres the stores are in PostgreSQL 15 or newer, and any number of
-nodes may share it; the data folder then holds the admin key and a snapshot
-from which the node can start while the database is down. The first node
-creates the schema. A node of another region reads from a standby near it
-(--postgres-replica) and sends its writes to nodes of the primary region
-(--forward-to), which listen for them (--cluster-listen).
+With --postgres, any number of nodes share a PostgreSQL (15 or newer). The first
+node creates the schema. The data folder then holds the admin key, and a
+snapshot for starting while the database is down. A node in another region reads
+from a nearby standby (--postgres-replica). It sends writes (--forward-to) to
+the primary region's nodes (--cluster-listen).
 
-With --gossip-listen and --join the nodes of all regions learn of each other;
-clients are then told the region to use (GET /v1/route), or led to it (--steer).`
+With --gossip-listen and --join, the nodes of all regions find each other. They
+then tell clients the best region (GET /v1/route), or send them there (--steer).
+
+Give secrets as environment variables, such as SHORTLINE_POSTGRES: other users
+can read a command line.`
 
 func newServeCommand(a *app) *cobra.Command { return serveCommand(a, new(node.Config)) }
 

@@ -28,75 +28,102 @@ func TestSettingsPage(t *testing.T) {
 	}
 }
 
-// settingsSections has a section for each top-level command, and one for the flags that several of them share.
+// settingsSections lists each flag once, under the set of commands that take it. A section has the flags of one
+// top-level command, or those that several of them share.
 func settingsSections(root *cobra.Command) string {
-	users := map[string]map[string][]string{} // row → top-level command → those of its commands that have the flag
-	var visit func(top string, cmd *cobra.Command)
-	visit = func(top string, cmd *cobra.Command) {
+	users := map[string][]*cobra.Command{} // by list item
+	var visit func(cmd *cobra.Command)
+	visit = func(cmd *cobra.Command) {
 		cmd.LocalFlags().VisitAll(func(f *pflag.Flag) {
-			row := settingsRow(f)
-			if users[row] == nil {
-				users[row] = map[string][]string{}
-			}
-			users[row][top] = append(users[row][top], cmd.Name())
+			item := settingsItem(f)
+			users[item] = append(users[item], cmd)
 		})
 		for _, sub := range cmd.Commands() {
-			visit(top, sub)
+			visit(sub)
 		}
 	}
-	for _, top := range root.Commands() {
-		visit(top.Name(), top)
-	}
+	visit(root)
 
-	var shared string
-	root.LocalFlags().VisitAll(func(f *pflag.Flag) { shared += settingsRow(f) + " all |\n" })
-	own, also := map[string]string{}, map[string][]string{} // by top-level command
-	for _, row := range slices.Sorted(maps.Keys(users)) {
-		var where []string
-		for _, top := range slices.Sorted(maps.Keys(users[row])) {
-			names := strings.Join(users[row][top], ", ")
-			if len(users[row]) == 1 {
-				own[top] += row + " " + names + " |\n"
-				continue
-			}
-			also[top] = append(also[top], "`"+strings.Trim(strings.Fields(row)[1], "`,")+"`")
-			if names != top {
-				names = top + " (" + names + ")"
-			}
-			where = append(where, names)
+	sections := map[string]map[string]string{} // heading → commands → list
+	byName := func(a, b string) int {
+		return strings.Compare(strings.ReplaceAll(a, "`", " "), strings.ReplaceAll(b, "`", " "))
+	}
+	for _, item := range slices.SortedFunc(maps.Keys(users), byName) {
+		heading, commands := settingsPlace(root, users[item])
+		if sections[heading] == nil {
+			sections[heading] = map[string]string{}
 		}
-		if where != nil {
-			shared += row + " " + strings.Join(where, ", ") + " |\n"
+		sections[heading][commands] += item
+	}
+	var text strings.Builder
+	for _, heading := range slices.Sorted(maps.Keys(sections)) {
+		fmt.Fprintf(&text, "\n## %s\n", heading)
+		for _, commands := range slices.Sorted(maps.Keys(sections[heading])) {
+			if commands != heading {
+				text.WriteString("\n" + wrapMarkdown("**"+commands+"**", ""))
+			}
+			text.WriteString("\n" + sections[heading][commands])
 		}
 	}
-
-	const head = "\n| flag | default | meaning | for |\n|---|---|---|---|\n"
-	text := "\n## Shared flags\n" + head + shared
-	for _, top := range root.Commands() {
-		section := ""
-		if flags := also[top.Name()]; flags != nil {
-			section = "\n[Shared](#shared-flags): " + strings.Join(slices.Compact(flags), ", ") + "\n"
-		}
-		if rows := own[top.Name()]; rows != "" {
-			section += head + rows
-		}
-		if section != "" {
-			text += "\n## " + top.Name() + "\n" + section
-		}
-	}
-	return text
+	return text.String()
 }
 
-func settingsRow(f *pflag.Flag) string {
-	value, meaning := pflag.UnquoteUsage(f)
-	name := "`" + strings.TrimSpace("--"+f.Name+" "+value) + "`"
-	if f.Shorthand != "" {
-		name += ", `-" + f.Shorthand + "`"
+// settingsPlace returns the section of a flag that these commands take, and their names, such as "queue get/set".
+// A group's name stands for all its subcommands.
+func settingsPlace(root *cobra.Command, users []*cobra.Command) (heading, commands string) {
+	const shared = "Shared flags"
+	if users[0] == root {
+		return shared, "all commands"
 	}
-	preset := ""
+	var names []string
+	tops := map[string]bool{}
+	for _, top := range root.Commands() {
+		var subs []string
+		for _, sub := range top.Commands() {
+			if slices.Contains(users, sub) {
+				subs = append(subs, sub.Name())
+			}
+		}
+		all := !top.Runnable() && len(subs) == len(top.Commands())
+		own := slices.Contains(users, top)
+		if own || all {
+			names = append(names, top.Name())
+		}
+		if subs != nil && !all {
+			names = append(names, top.Name()+" "+strings.Join(subs, "/"))
+		}
+		if own || subs != nil {
+			heading, tops[top.Name()] = top.Name(), true
+		}
+	}
+	if len(tops) > 1 {
+		heading = shared
+	}
+	return heading, strings.Join(names, ", ")
+}
+
+func settingsItem(f *pflag.Flag) string {
+	name := "`--" + f.Name
 	if !slices.Contains([]string{"", "[]", "false", "0", "0s"}, f.DefValue) {
-		preset = "`" + f.DefValue + "`"
+		name += "=" + strings.Trim(f.DefValue, "[]")
 	}
-	meaning = strings.NewReplacer("|", `\|`, "*", `\*`, "<", `\<`, "\n", " ").Replace(meaning)
-	return fmt.Sprintf("| %s | %s | %s |", strings.ReplaceAll(name, "|", `\|`), preset, meaning)
+	if f.Shorthand != "" {
+		name += "`, `-" + f.Shorthand
+	}
+	_, meaning := pflag.UnquoteUsage(f)
+	return wrapMarkdown("- "+name+"`: "+strings.NewReplacer("*", `\*`, "<", `\<`).Replace(meaning), "  ")
+}
+
+// wrapMarkdown wraps a paragraph at 120 columns, and indents all lines but the first.
+func wrapMarkdown(text, indent string) string {
+	words := strings.Fields(text)
+	done, line := "", words[0]
+	for _, word := range words[1:] {
+		if len(line)+1+len(word) > 120 && word != "-" { // a leading dash would begin a list
+			done, line = done+line+"\n", indent+word
+		} else {
+			line += " " + word
+		}
+	}
+	return done + line + "\n"
 }
