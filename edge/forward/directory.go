@@ -10,19 +10,20 @@ import (
 	"github.com/shortline/shortline/replication"
 )
 
-// Directory tells which region takes writes, and where its nodes are. It says where to try; whether a write may be
-// acknowledged, replication.Gate decides. Its methods do not block.
+// Directory says which region takes writes and where its nodes are. It only says where to try: replication.Gate decides
+// whether a write may be acknowledged. Its methods do not block.
 type Directory interface {
-	// Primary tells which region takes writes, and in which epoch (0: whatever its database is in). ok is false while there is
-	// none.
+	// Primary returns the region that takes writes and its epoch. Epoch 0 means whichever epoch its database is in. ok
+	// is false while there is no primary.
 	Primary() (region regions.ID, epoch uint64, ok bool)
-	// Nodes returns the nodes of a region, by their internal listeners; this node may be among them. The result is not changed.
+	// Nodes returns the internal listeners of a region's nodes, which may include this node. The result must not be
+	// modified.
 	Nodes(region regions.ID) []PeerNode
-	// Changed returns a channel that is closed once one of the other answers is another than at the time of the call.
+	// Changed returns a channel that is closed when the result of Primary or Nodes next changes.
 	Changed() <-chan struct{}
 }
 
-// StaticDirectory is one that never changes.
+// StaticDirectory is a Directory that never changes.
 type StaticDirectory struct {
 	Region regions.ID // the primary
 	Peers  []PeerNode // its nodes
@@ -42,7 +43,7 @@ func (d StaticDirectory) Nodes(region regions.ID) []PeerNode {
 // Changed implements Directory.
 func (StaticDirectory) Changed() <-chan struct{} { return nil }
 
-// PrimaryNodes returns a function for ForwarderConfig.Peers: the nodes of whatever region is the primary.
+// PrimaryNodes returns a function for ForwarderConfig.Peers that lists the nodes of the current primary region.
 func PrimaryNodes(d Directory) func() []PeerNode {
 	return func() []PeerNode {
 		region, _, ok := d.Primary()
@@ -53,25 +54,26 @@ func PrimaryNodes(d Directory) func() []PeerNode {
 	}
 }
 
-// peerHeadPath is where a node of the primary region tells how far its database is.
+// peerHeadPath is where a node of the primary region reports its database's position.
 const peerHeadPath = "/internal/v1/head"
 
-// headTimeout bounds the question to one node: with a budget of two nodes it fits into the wait of a read.
+// headTimeout bounds the request to one node. Requests to two nodes fit into a read's wait.
 const headTimeout = 700 * time.Millisecond
 
-// PrimaryHead asks how far the primary's database is, for tokens and strong reads.
+// PrimaryHead fetches the position of the primary's database, for tokens and strong reads.
 type PrimaryHead struct {
-	// Region is this node's.
+	// Region is this node's region.
 	Region    regions.ID
 	Directory Directory
-	// Local is what a node of the primary region asks: its database, and then whether it still may speak for it. It is
-	// PeerConfig.Head, too.
+	// Local is used in the primary region. It asks the database, then checks that this node may still speak for it. It
+	// also serves as PeerConfig.Head.
 	Local func(context.Context) (replication.Head, error)
-	// Client calls the nodes of another region; nil: there are none.
+	// Client calls the nodes of another region. It is nil if there are none.
 	Client *peer.Client
 }
 
-// Get returns the head of the primary as of some moment after the call. The error wraps replication.ErrNotPrimary where no node can tell.
+// Get returns the primary's head as of some moment after the call began. The error wraps replication.ErrNotPrimary if
+// no node can answer.
 func (p *PrimaryHead) Get(ctx context.Context) (replication.Head, error) {
 	region, _, ok := p.Directory.Primary()
 	switch {

@@ -25,11 +25,11 @@ import (
 // ErrNoPrimary says that no node of the primary region took the write in time. Nothing was written.
 var ErrNoPrimary = errors.New("no node of the primary region could be reached")
 
-// ErrTooLarge says that a write has more than one request between nodes may have. Nothing was written.
+// ErrTooLarge says that a write exceeds the limits of one request between nodes. Nothing was written.
 var ErrTooLarge = errors.New("the write is too large")
 
-// ownKeyLife is how long the answer to a write is kept whose idempotency key was made here: longer than any retry. The scope
-// of such keys is that of no request.
+// ownKeyLife is the lifetime of an idempotency key that this node generates. It outlasts any retry. No client request
+// has the scope of such keys.
 const (
 	ownKeyLife  = 15 * time.Minute
 	ownKeyScope = "forward"
@@ -41,22 +41,23 @@ type PeerNode struct {
 	Addr string // host:port of its internal listener
 }
 
-// ForwarderConfig sets up a Forwarder. Peers and ClusterKeys are required; for all else zero works.
+// ForwarderConfig configures a Forwarder. Peers and ClusterKeys are required. Other fields may be zero. Defaults are in
+// parentheses.
 type ForwarderConfig struct {
-	// Peers returns the nodes of the primary region, none while it is not known. The answer may change at any time, also to
-	// nodes of this very region; it is asked for often, must not block, and its result is not changed.
+	// Peers returns the nodes of the primary region, or none while it is unknown. The result may change at any time,
+	// even to nodes of this region. Peers is called often and must not block. Its result is not modified.
 	Peers func() []PeerNode
-	// Changed returns a channel that is closed once another region has become primary or the old one can be tried again:
-	// nodes that failed before are then tried at once. nil: changes of Peers are seen within Poll.
+	// Changed returns a channel that is closed when another region becomes primary or the old one can be retried. Nodes
+	// that failed earlier are then tried at once. If nil, changes of Peers are seen within Poll.
 	Changed func() <-chan struct{}
-	// ClusterKeys are the secrets that all nodes have in common, of 16 bytes or more.
+	// ClusterKeys are the secrets that all nodes share, of 16 bytes or more.
 	ClusterKeys peer.Keys
-	// Identity is shown to the nodes, and theirs is asked for (nil: no TLS).
+	// Identity is this node's identity for mutual TLS. If nil, TLS is off.
 	Identity *pki.Identity
 	// Timeout bounds a Submit whose caller sets no earlier deadline (10 s).
 	Timeout time.Duration
-	// MaxWaiting and MaxWaitingBytes bound the items that are held or under way, and their size as JSON (20,000; 64 MiB).
-	// Past them Submit returns replication.ErrOverloaded.
+	// MaxWaiting and MaxWaitingBytes bound the items that are held or in flight, and their size as JSON (20,000; 64
+	// MiB). Beyond them, Submit returns replication.ErrOverloaded.
 	MaxWaiting      int
 	MaxWaitingBytes int
 	// BatchItems and BatchBytes bound one request (500; 1 MiB). A single larger write goes alone.
@@ -64,15 +65,16 @@ type ForwarderConfig struct {
 	BatchBytes int
 	// InFlight is the most requests to one node at a time (8).
 	InFlight int
-	// RetryRatio is the greatest part of requests that may be retries (0.1), beside RetryMin a second (5, and as many at once).
+	// RetryRatio is the largest share of requests that may be retries (0.1). RetryMin allows that many more retries per
+	// second, also as a burst (5).
 	RetryRatio float64
 	RetryMin   float64
-	// AvoidMin and AvoidMax are how long a node that failed is not asked, at first and at most (50 ms; 1 s). Half of it is
-	// random.
+	// AvoidMin and AvoidMax are the first and the longest backoff from a failed node (50 ms; 1 s). Half of a backoff is
+	// jitter.
 	AvoidMin, AvoidMax time.Duration
-	// Poll is how often Peers is asked while writes are held (100 ms).
+	// Poll is how often Peers is called while writes are held (100 ms).
 	Poll time.Duration
-	// Transport replaces the one that speaks HTTP/2 over TCP, for tests.
+	// Transport replaces the default, HTTP/2 over TCP, in tests.
 	Transport  http.RoundTripper
 	Log        *slog.Logger
 	Registerer prometheus.Registerer
@@ -95,15 +97,15 @@ func (c *ForwarderConfig) defaults() {
 	}
 }
 
-// Forwarder is the replication.Writer of a node whose region is not the primary: it passes writes on to nodes of the region that is,
-// in batches, and holds them while there is none. Every write goes with an idempotency key, the client's or one made here,
-// so that it can be tried again after a cut connection without being applied twice.
+// Forwarder is the replication.Writer of a node outside the primary region. It sends writes to the primary's nodes in
+// batches, and holds them while there is no primary. Every write carries an idempotency key, the client's or a
+// generated one. So a retry after a broken connection does not apply it twice.
 type Forwarder struct {
 	cfg       ForwarderConfig
 	signer    *peer.Signer
 	transport http.RoundTripper
 	metrics   *forwardMetrics
-	kick      chan struct{} // holds one: there is something to plan
+	kick      chan struct{} // capacity 1; signals that there is work to plan
 
 	mu    sync.Mutex
 	queue forwardQueue // guarded by mu
@@ -134,9 +136,10 @@ type forwardOutcome struct {
 	err    error
 }
 
-// Submit passes one write on and waits for its result. The error is replication.ErrOverloaded, ErrNoPrimary,
-// replication.ErrClosed or replication.ErrNotPrimary (the write had been forwarded to this node already), of ctx, or that of the store:
-// of all these it is certain that nothing was written. Only where it wraps replication.ErrOutcomeUnknown it is not.
+// Submit forwards one write and waits for its result. Only an error that wraps replication.ErrOutcomeUnknown leaves the
+// outcome open. These errors mean that nothing was written: replication.ErrOverloaded, ErrNoPrimary,
+// replication.ErrClosed, replication.ErrNotPrimary (the write was already forwarded to this node), and an error of ctx
+// or the store.
 func (f *Forwarder) Submit(ctx context.Context, w replication.Write) (replication.Result, replication.Token, error) {
 	if span.Of(ctx) == nil {
 		return f.submit(ctx, w, nil)
@@ -193,7 +196,7 @@ func (f *Forwarder) submit(
 	return o.result, o.token, o.err
 }
 
-// leave withdraws a write whose caller waits no longer, and says what is known of it.
+// leave withdraws a write whose caller has stopped waiting, and returns what is known of its outcome.
 func (f *Forwarder) leave(p *heldWrite, cause error) forwardOutcome {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -219,8 +222,8 @@ func (f *Forwarder) wake() {
 	}
 }
 
-// Run sends what is submitted until ctx ends. Then it refuses what is held, waits for the requests under way and returns
-// nil; so the callers of Submit should be gone by then.
+// Run sends submitted writes until ctx ends. Then it fails the held writes, waits for requests in flight and returns
+// nil. So callers of Submit should finish before ctx ends.
 func (f *Forwarder) Run(ctx context.Context) error {
 	var group errgroup.Group
 	var changed <-chan struct{}
@@ -262,22 +265,22 @@ func (f *Forwarder) Run(ctx context.Context) error {
 	}
 }
 
-// heldWrite is one write on its way. All but the first six fields are guarded by Forwarder.mu.
+// heldWrite is one write being forwarded. Forwarder.mu guards all but the first six fields.
 type heldWrite struct {
-	line     []byte // as encodeWrite makes it
+	line     []byte // from encodeWrite
 	items    int
 	needs    int // versionOf the write
 	deadline time.Time
-	span     trace.Span          // nil: it belongs to no trace that is recorded
-	done     chan forwardOutcome // holds one
+	span     trace.Span          // nil if the write is not traced
+	done     chan forwardOutcome // capacity 1
 
 	spot      spot
 	store     string // its first store, which decides where it goes
 	ownKey    bool   // the idempotency key was made here
 	attempts  int
 	notBefore time.Time
-	maybe     bool  // an attempt ended in a way that does not tell whether it was written
-	last      error // of the last attempt
+	maybe     bool  // an attempt had an unknown outcome
+	last      error // error of the last attempt
 	gone      bool  // the caller has left
 }
 
@@ -293,15 +296,15 @@ func newHeldWrite(w replication.Write, deadline time.Time) (*heldWrite, error) {
 		return nil, err
 	}
 	if len(p.line) > maxPeerBytes-100 || p.items > maxPeerWriteItems {
-		return nil,
-			fmt.Errorf("%w: %d items and %d bytes cannot be passed on to the primary region; send less at a time",
-				ErrTooLarge, p.items, len(p.line))
+		return nil, fmt.Errorf(
+			"%w: %d items and %d bytes cannot be passed on to the primary region; send less at a time",
+			ErrTooLarge, p.items, len(p.line))
 	}
 	return p, nil
 }
 
-// ownKey makes an idempotency key for a write that came without one. Nobody else can have it, so the hash of the body guards
-// against nothing.
+// ownKey generates an idempotency key for a write without one. Nobody else can have the key, so the body hash does not
+// matter.
 func ownKey() *replication.Idempotency {
 	return &replication.Idempotency{Scope: ownKeyScope, Key: rand.Text(), BodyHash: sha256.Sum256(nil), TTL: ownKeyLife}
 }
@@ -311,5 +314,6 @@ func (p *heldWrite) noPrimary() error {
 	if p.last == nil {
 		return fmt.Errorf("%w: none is known; nothing was written", ErrNoPrimary)
 	}
-	return fmt.Errorf("%w: %v; nothing was written", ErrNoPrimary, p.last) // %v: what the attempt met is not what the caller met
+	// Use %v, because the attempt's error is not the caller's error.
+	return fmt.Errorf("%w: %v; nothing was written", ErrNoPrimary, p.last)
 }

@@ -177,7 +177,7 @@ func TestForwardAnswersAsALocalWriteDoes(t *testing.T) {
 	}
 }
 
-// itemsOfVersion3 are one of each kind that older nodes do not know.
+// itemsOfVersion3 returns one item of each kind that older nodes do not know.
 func itemsOfVersion3(id shortline.StoreID, t time.Time) []replication.Item {
 	return []replication.Item{
 		{Queue: &shortline.QueueUpdate{ID: id, WaitS: new(600)}},
@@ -188,7 +188,7 @@ func itemsOfVersion3(id shortline.StoreID, t time.Time) []replication.Item {
 	}
 }
 
-// conditionalItems create and delete a store. The second and third are unmet.
+// conditionalItems returns items that create and delete a store. The conditions of the second and third fail.
 func conditionalItems() []replication.Item {
 	create := replication.Item{Put: &shortline.Store{ID: "b", Name: "B"},
 		If: &replication.Condition{NoneMatch: &replication.Revs{Any: true}}}
@@ -197,12 +197,12 @@ func conditionalItems() []replication.Item {
 		{Delete: "b", If: &replication.Condition{Match: &replication.Revs{List: []uint64{1}}}}}
 }
 
-// An older node of the primary region refuses what it does not know, each write alone, and whoever sent it is told why.
+// An older node of the primary region rejects only the writes that it does not understand. The sender learns why.
 func TestForwardToAnOlderNode(t *testing.T) {
 	at := time.Date(2026, 11, 23, 12, 0, 0, 0, time.UTC)
 	w := new(recorder)
 	p := primaryPeer(t, w)
-	older := func(r *http.Request) (*http.Response, error) { // reads past fields that it does not know, as a node does with messages of a newer one
+	older := func(r *http.Request) (*http.Response, error) { // ignores unknown fields from a newer node
 		body, err := io.ReadAll(r.Body)
 		if err != nil {
 			return nil, err
@@ -342,7 +342,7 @@ func TestForwardAppliesOnceWhenTheConnectionIsCut(t *testing.T) {
 	})
 }
 
-// What was cut off and cannot be asked about again is unknown, also where later attempts certainly wrote nothing.
+// An interrupted write that cannot be settled has an unknown outcome, even if later attempts certainly wrote nothing.
 func TestForwardCallsTheUnknownUnknown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var tries atomic.Int32
@@ -436,7 +436,7 @@ func TestForwardHoldsUntilAPeerAppears(t *testing.T) {
 	}
 }
 
-// During a failover the old primary says that it is none; what is held goes to the new one.
+// During a failover the old primary answers that it is not the primary. Held writes go to the new one.
 func TestForwardFollowsThePrimary(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		old := new(recorder)
@@ -486,7 +486,7 @@ func TestForwardLeavesAFailingPeerForAHealthyOne(t *testing.T) {
 	})
 }
 
-// However many writes wait for it, a primary region in trouble gets few retries.
+// A failing primary region gets few retries, however many writes are waiting.
 func TestForwardRetryBudget(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var asked, retries atomic.Int32
@@ -515,7 +515,7 @@ func TestForwardRetryBudget(t *testing.T) {
 		wg.Wait()
 		retries.Store(int32(counted(t, f, "shortline_forward_retries_total")))
 		first := asked.Load() - retries.Load()
-		most := 5 + 10*5 + float64(first)*0.1 + 1 // at once, in ten seconds, for the others
+		most := 5 + 10*5 + float64(first)*0.1 + 1 // burst + ten seconds + share of first attempts
 		if n := float64(retries.Load()); n > most || n < 10 {
 			t.Errorf("%v retries of %d requests, at most %v are allowed", n, asked.Load(), most)
 		}
@@ -566,7 +566,7 @@ func TestForwardBounds(t *testing.T) {
 	})
 }
 
-// A caller that leaves gets an honest answer, and its neighbours in the request theirs.
+// A caller that leaves gets a truthful result. The other writes in its request still get theirs.
 func TestForwardCallerLeaves(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		open := make(chan struct{})
@@ -605,7 +605,7 @@ func TestForwardCallerLeaves(t *testing.T) {
 	})
 }
 
-// One bad write, and one that takes long, are nothing to the others of their request.
+// A bad write and a slow write do not affect the others in their request.
 func TestForwardNeighboursDoNotMind(t *testing.T) {
 	w := new(recorder)
 	release := make(chan struct{})
@@ -631,7 +631,7 @@ func TestForwardNeighboursDoNotMind(t *testing.T) {
 		}
 	}
 	peers.set(PeerNode{"n1", servePeer(t, primaryPeer(t, w))})
-	if err := <-results["fine"]; err != nil { // while slow still is under way in the same request
+	if err := <-results["fine"]; err != nil { // slow is still in flight in the same request
 		t.Errorf("fine: %v", err)
 	}
 	if err := <-results["poison"]; err == nil || errors.Is(err, replication.ErrOutcomeUnknown) ||
@@ -650,7 +650,7 @@ func TestForwardNeighboursDoNotMind(t *testing.T) {
 	}
 }
 
-// A peer whose writer is, by mistake, one that forwards does not pass writes on.
+// A peer does not forward writes again, even if it was given a forwarding writer by mistake.
 func TestForwardNeverTwice(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := directly{}

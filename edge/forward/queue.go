@@ -10,37 +10,38 @@ import (
 	"github.com/shortline/shortline/replication"
 )
 
-// maxOverloads is how often a write is tried that the primary region is too busy for.
+// maxOverloads bounds the attempts of a write while the primary region is overloaded.
 const maxOverloads = 3
 
-// scanEvery is how often parked writes are looked through at most; there may be many thousands.
+// scanEvery is the minimum interval between scans of parked writes. There may be many thousands.
 const scanEvery = 5 * time.Millisecond
 
-// forwardQueue decides which write goes to which node and when. It does no I/O and reads no clock; its owner locks.
+// forwardQueue decides which write goes to which node and when. It does no I/O and reads no clock. Its owner does the
+// locking.
 type forwardQueue struct {
 	cfg    *ForwarderConfig
 	peers  []PeerNode
 	lanes  []*peerLane
-	parked *list.List // writes that have no node at the moment, or wait to be tried again
+	parked *list.List // writes that have no node or wait for a retry
 	budget retryBudget
 	down   bool
-	items  int // held or under way
+	items  int // held or in flight
 	bytes  int
 
 	rescan   bool // something changed for the parked writes
 	lastScan time.Time
 }
 
-// peerLane is what waits for one node, and how that node is doing.
+// peerLane holds the backlog and health of one node.
 type peerLane struct {
 	peer       PeerNode
 	queue      *list.List
 	inFlight   int
-	fails      int // requests in a row that failed
+	fails      int // consecutive failed requests
 	avoidUntil time.Time
 }
 
-// spot is where a write is: in a list, or nowhere while it is under way.
+// spot is a write's position in a list. It is zero while the write is in flight.
 type spot struct {
 	in *list.List
 	at *list.Element
@@ -66,7 +67,7 @@ func unplace(p *heldWrite) {
 	p.spot = spot{}
 }
 
-// add takes a write in, or says why not. One large write is let into an empty queue.
+// add enqueues a write or returns why it cannot. An empty queue accepts one oversized write.
 func (q *forwardQueue) add(p *heldWrite, now time.Time) error {
 	if q.down {
 		return replication.ErrClosed
@@ -87,7 +88,7 @@ func (q *forwardQueue) release(p *heldWrite) {
 	q.items, q.bytes = q.items-p.items, q.bytes-len(p.line)
 }
 
-// leave withdraws a write and tells whether it is under way, so that it stays counted until the request ends.
+// leave withdraws a write and reports whether it is in flight. If so, it stays counted until its request ends.
 func (q *forwardQueue) leave(p *heldWrite) (flying bool) {
 	p.gone = true
 	if p.spot.in == nil {
@@ -98,13 +99,13 @@ func (q *forwardQueue) leave(p *heldWrite) (flying bool) {
 	return false
 }
 
-// finish answers a write that is under way.
+// finish delivers the outcome of a write in flight.
 func (q *forwardQueue) finish(p *heldWrite, o forwardOutcome) {
 	q.release(p)
 	p.done <- o
 }
 
-// again parks a write that is under way and has to be tried again, or gives it up where that is senseless.
+// again parks a write in flight for a retry, or gives up if a retry is pointless.
 func (q *forwardQueue) again(p *heldWrite, v verdict, now time.Time) {
 	p.maybe = p.maybe || v.maybe
 	p.last = v.err
@@ -121,8 +122,8 @@ func (q *forwardQueue) again(p *heldWrite, v verdict, now time.Time) {
 	}
 }
 
-// pick returns the lane of the node that writes of the store go to: of those not avoided, the one with the highest hash
-// with the store, so that all forwarders send a store to the same node and few stores move when nodes come or go.
+// pick returns the lane for a store's writes, by rendezvous hash among the nodes that are not avoided. So all
+// forwarders send a store to the same node, and few stores move when nodes come or go.
 func (q *forwardQueue) pick(store string, now time.Time) *peerLane {
 	var best *peerLane
 	var top uint64
@@ -148,7 +149,7 @@ func rendezvous(store, node string) uint64 {
 	return x ^ x>>31
 }
 
-// plan returns the requests to send now, and in how long to plan again if nothing happens before.
+// plan returns the requests to send now, and the delay until the next plan if nothing else happens.
 func (q *forwardQueue) plan(peers []PeerNode, now time.Time) ([]*forwardBatch, time.Duration) {
 	q.meet(peers)
 	next := q.unpark(now)
@@ -156,7 +157,7 @@ func (q *forwardQueue) plan(peers []PeerNode, now time.Time) ([]*forwardBatch, t
 	for _, lane := range q.lanes {
 		limit := q.cfg.InFlight
 		if lane.fails > 0 {
-			limit = 1 // one to see whether it is well again
+			limit = 1 // probe whether the node has recovered
 		}
 		for lane.inFlight < limit && lane.queue.Len() > 0 && !lane.avoidUntil.After(now) {
 			b := q.gather(lane, now)
@@ -171,7 +172,7 @@ func (q *forwardQueue) plan(peers []PeerNode, now time.Time) ([]*forwardBatch, t
 	return batches, next
 }
 
-// meet takes note of the nodes that there are. What waits for one that is gone waits for another.
+// meet updates the set of nodes. Writes queued for a removed node are parked for another.
 func (q *forwardQueue) meet(peers []PeerNode) {
 	if slices.Equal(peers, q.peers) {
 		return
@@ -195,7 +196,7 @@ func (q *forwardQueue) meet(peers []PeerNode) {
 	}
 }
 
-// park takes all that waits from a lane.
+// park parks all writes queued in a lane.
 func (q *forwardQueue) park(lane *peerLane) {
 	for e := lane.queue.Front(); e != nil; e = lane.queue.Front() {
 		p := e.Value.(*heldWrite)
@@ -205,7 +206,7 @@ func (q *forwardQueue) park(lane *peerLane) {
 	q.rescan = true
 }
 
-// unpark gives writes whose time has come to nodes, and returns in how long there is more to do.
+// unpark assigns due writes to nodes. It returns the delay until there is more to do.
 func (q *forwardQueue) unpark(now time.Time) time.Duration {
 	next := q.cfg.Poll
 	if q.parked.Len() == 0 {
@@ -241,8 +242,8 @@ func (q *forwardQueue) unpark(now time.Time) time.Duration {
 	return next
 }
 
-// gather takes one request's worth of what waits for a lane. Where the budget has no retry left, writes that were sent
-// before are parked and only new ones go.
+// gather takes one request's worth of writes from a lane. If the retry budget is spent, it parks retries and takes only
+// new writes.
 func (q *forwardQueue) gather(lane *peerLane, now time.Time) *forwardBatch {
 	b := &forwardBatch{lane: lane}
 	items := 0
@@ -270,7 +271,7 @@ func (q *forwardQueue) gather(lane *peerLane, now time.Time) *forwardBatch {
 	return b
 }
 
-// settle takes note of how a request went: a node that failed is left alone for a while, and what waits for it goes elsewhere.
+// settle records the result of a request. A failed node is avoided for a while, and its backlog goes elsewhere.
 func (q *forwardQueue) settle(lane *peerLane, failed bool, now time.Time) {
 	lane.inFlight--
 	if !failed {
@@ -282,7 +283,7 @@ func (q *forwardQueue) settle(lane *peerLane, failed bool, now time.Time) {
 	q.park(lane)
 }
 
-// forgive lets every node be tried at once.
+// forgive clears all backoffs, so that every node can be tried at once.
 func (q *forwardQueue) forgive() {
 	for _, lane := range q.lanes {
 		lane.avoidUntil = time.Time{}
@@ -293,7 +294,7 @@ func (q *forwardQueue) forgive() {
 	q.rescan = true
 }
 
-// close refuses what is held, and what comes.
+// close fails held writes and refuses new ones.
 func (q *forwardQueue) close() {
 	q.down = true
 	for _, lane := range q.lanes {
@@ -306,7 +307,7 @@ func (q *forwardQueue) close() {
 	}
 }
 
-// backoff is the pause after the nth failure in a row: it doubles from least to most, and half of it is random.
+// backoff returns the pause after the nth consecutive failure. It doubles from least to most, and half of it is jitter.
 func backoff(least, most time.Duration, n int) time.Duration {
 	d := most
 	if n = max(n, 1); n < 20 {
@@ -315,8 +316,8 @@ func backoff(least, most time.Duration, n int) time.Duration {
 	return d/2 + rand.N(d/2+1)
 }
 
-// retryBudget bounds retries to a part of the requests and a few a second, so that a primary region in trouble is not
-// drowned by those who wait for it.
+// retryBudget limits retries to a share of the requests plus a few per second, so that they do not swamp a failing
+// primary region.
 type retryBudget struct {
 	ratio, perSecond float64
 	tokens           float64
@@ -328,7 +329,7 @@ func (b *retryBudget) deposit() { b.tokens = min(b.tokens+b.ratio, b.most()) }
 
 func (b *retryBudget) most() float64 { return max(b.perSecond, 1) + 20 }
 
-// take allows a retry or not.
+// take spends one retry, and returns false if none is left.
 func (b *retryBudget) take(now time.Time) bool {
 	if !b.last.IsZero() && b.tokens < max(b.perSecond, 1) {
 		b.tokens = min(b.tokens+now.Sub(b.last).Seconds()*b.perSecond, max(b.perSecond, 1))
@@ -341,7 +342,7 @@ func (b *retryBudget) take(now time.Time) bool {
 	return true
 }
 
-// wait is how long it takes at most until there is a retry again.
+// wait returns the longest time until a retry is allowed again.
 func (b *retryBudget) wait() time.Duration {
 	return time.Duration((1-b.tokens)/b.perSecond*float64(time.Second)) + time.Millisecond
 }

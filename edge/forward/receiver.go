@@ -29,30 +29,31 @@ import (
 type PeerConfig struct {
 	// Region is the name of this node's region ("local").
 	Region string
-	// ClusterKeys are the secrets that all nodes have in common, of 16 bytes or more.
+	// ClusterKeys are the secrets that all nodes share, of 16 bytes or more.
 	ClusterKeys peer.Keys
-	// Identity is shown to whoever connects, and theirs is asked for (nil: no TLS).
+	// Identity is this node's identity for mutual TLS. If nil, TLS is off.
 	Identity *pki.Identity
-	// Writer is the local one, never a Forwarder.
+	// Writer is the local writer, never a Forwarder.
 	Writer replication.Writer
 	// Primary tells whether this region takes writes, and in which epoch.
 	Primary func() (primary bool, epoch uint64)
-	// Head tells how far the database is, and fails with replication.ErrNotPrimary where this region may not speak for the primary. Nil:
-	// other nodes cannot ask.
+	// Head returns the database's position. It fails with replication.ErrNotPrimary if this region may not speak for
+	// the primary. If nil, other nodes cannot ask.
 	Head func(context.Context) (replication.Head, error)
-	// MaxBytes bounds the bodies being worked on at any time, together (64 MiB); past it a request is refused as overloaded.
+	// MaxBytes bounds the total size of the bodies being processed (64 MiB). Beyond it, requests are refused as
+	// overloaded.
 	MaxBytes int64
-	// ShutdownTimeout is how long requests under way may take to finish when the node stops (10 s).
+	// ShutdownTimeout is how long requests in flight may take to finish when the node stops (10 s).
 	ShutdownTimeout time.Duration
 	Now             func() time.Time // nil: time.Now
-	// Tracing records what belongs to a trace at the other node; nil: nothing.
+	// Tracing records spans for the sender's traces. If nil, tracing is off.
 	Tracing    trace.TracerProvider
 	Log        *slog.Logger
 	Registerer prometheus.Registerer
 }
 
-// Peer takes the writes that nodes of other regions forward, and says how this node is. Every request must be signed with
-// the cluster key; nothing of one that is refused is applied.
+// Peer receives the writes that nodes of other regions forward, and reports the database's position. Every request must
+// be signed with the cluster key. No part of a refused request is applied.
 type Peer struct {
 	cfg      PeerConfig
 	verifier *peer.Verifier
@@ -77,7 +78,7 @@ func NewPeer(cfg PeerConfig) (*Peer, error) {
 	if cfg.MaxBytes == 0 {
 		cfg.MaxBytes = 64 << 20
 	}
-	cfg.MaxBytes = max(cfg.MaxBytes, maxPeerBytes) // or the largest request would never be let in
+	cfg.MaxBytes = max(cfg.MaxBytes, maxPeerBytes) // the largest request must fit
 	if cfg.ShutdownTimeout == 0 {
 		cfg.ShutdownTimeout = 10 * time.Second
 	}
@@ -86,11 +87,11 @@ func NewPeer(cfg PeerConfig) (*Peer, error) {
 	}
 	p := &Peer{cfg: cfg, verifier: v, bytes: semaphore.NewWeighted(cfg.MaxBytes), mux: http.NewServeMux(),
 		requests: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "shortline_peer_requests_total", Help: "Requests from other nodes, by what became of them."},
-			[]string{"result"}),
+			Name: "shortline_peer_requests_total", Help: "Requests from other nodes, by what became of them.",
+		}, []string{"result"}),
 		writes: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "shortline_peer_writes_total", Help: "Writes from other nodes, by what became of them."},
-			[]string{"result"}),
+			Name: "shortline_peer_writes_total", Help: "Writes from other nodes, by what became of them.",
+		}, []string{"result"}),
 	}
 	for _, kind := range []peer.Kind{"ok", peerNotPrimary, peerOverloaded, peerUnauthorized} {
 		p.requests.WithLabelValues(string(kind))
@@ -110,10 +111,10 @@ func NewPeer(cfg PeerConfig) (*Peer, error) {
 	return p, nil
 }
 
-// Handler is that of the internal listener.
+// Handler returns the handler of the internal listener.
 func (p *Peer) Handler() http.Handler { return span.Handler(p.mux, p.cfg.Tracing) }
 
-// Run serves until ctx ends, then lets requests under way finish, and returns nil. It closes the listener.
+// Run serves until ctx ends, then lets requests in flight finish and returns nil. It closes the listener.
 func (p *Peer) Run(ctx context.Context, l net.Listener) error {
 	server := peer.NewServer(p.Handler(), maxPeerTimeout+10*time.Second, p.cfg.Log)
 	group, ctx := errgroup.WithContext(ctx)
@@ -174,13 +175,11 @@ func (p *Peer) postWrites(w http.ResponseWriter, r *http.Request) {
 		p.refuse(w, r, why)
 		return
 	}
-	if primary, epoch := p.cfg.Primary(); !primary { // before the body, which need not be read to be sent elsewhere
-		p.refuse(w, r,
-			&peer.Refusal{
-				Kind: peerNotPrimary,
-				Detail: fmt.Sprintf("region %s is not the primary in epoch %d; nothing was written",
-					p.cfg.Region, epoch),
-			})
+	if primary, epoch := p.cfg.Primary(); !primary { // check first, to avoid reading the body
+		p.refuse(w, r, &peer.Refusal{
+			Kind:   peerNotPrimary,
+			Detail: fmt.Sprintf("region %s is not the primary in epoch %d; nothing was written", p.cfg.Region, epoch),
+		})
 		return
 	}
 	body, done, why := p.readBody(w, r, req.Digest)
@@ -202,7 +201,7 @@ func (p *Peer) postWrites(w http.ResponseWriter, r *http.Request) {
 	p.answer(w, r, writes)
 }
 
-// readBody reads the body that the signed digest is of. done gives back its share of the memory for bodies.
+// readBody reads the body and checks it against the signed digest. done releases its share of MaxBytes.
 func (p *Peer) readBody(
 	w http.ResponseWriter, r *http.Request, digest [sha256.Size]byte,
 ) (body []byte, done func(), why *peer.Refusal) {
@@ -235,7 +234,8 @@ func (p *Peer) readBody(
 // forwardedWrite marks the context of a write that came from another node, so that no Forwarder passes it on again.
 type forwardedWrite struct{}
 
-// answer submits the writes and streams a line for each as soon as it is known: one that waits keeps no other waiting.
+// answer submits the writes and streams each result as a line as soon as it is known. A slow write does not delay the
+// others.
 func (p *Peer) answer(w http.ResponseWriter, r *http.Request, writes []incoming) {
 	h := w.Header()
 	h.Set(peer.HeaderVersion, strconv.Itoa(peer.Version))
@@ -247,7 +247,7 @@ func (p *Peer) answer(w http.ResponseWriter, r *http.Request, writes []incoming)
 		return
 	}
 	answers := make(chan wireAnswer, len(writes))
-	for i := range writes { // each sends once into a channel that has room, and is waited for below
+	for i := range writes { // each goroutine sends once, never blocks, and is awaited below
 		go func() { answers <- p.submit(ctx, i, &writes[i], traces) }()
 	}
 	var b bytes.Buffer
@@ -264,7 +264,7 @@ func (p *Peer) answer(w http.ResponseWriter, r *http.Request, writes []incoming)
 				more = false
 			}
 		}
-		_, _ = w.Write(b.Bytes()) // a sender that is gone learns by its idempotency keys
+		_, _ = w.Write(b.Bytes()) // a disconnected sender learns the results by its idempotency keys
 		_ = control.Flush()
 		b.Reset()
 	}
@@ -301,7 +301,8 @@ func (p *Peer) outcome(ctx context.Context, i int, in *incoming) wireAnswer {
 	return wireAnswer{Write: i, Error: errorKind(err), Detail: err.Error()}
 }
 
-// errorKind names an error of a replication.Writer. The unknown outcome goes first, for it is often wrapped together with its cause.
+// errorKind classifies an error of a replication.Writer. It tests for an unknown outcome first, because that error
+// often wraps its cause too.
 func errorKind(err error) peerError {
 	switch {
 	case errors.Is(err, replication.ErrOutcomeUnknown):

@@ -25,8 +25,8 @@ var testClusterKeys = peer.Keys{"a cluster key of a test"}
 
 // recorder is a replication.Writer in memory that keeps idempotency keys as a store does.
 type recorder struct {
-	before func(ctx context.Context, w replication.Write) error // nothing is written where it fails
-	// keyless forgets idempotency keys: the mutant that tests of exactly-once have to notice.
+	before func(ctx context.Context, w replication.Write) error // if it fails, nothing is written
+	// keyless forgets idempotency keys. Exactly-once tests must notice this mutant.
 	keyless bool
 
 	mu      sync.Mutex
@@ -127,7 +127,7 @@ func deltaWrite(store shortline.StoreID, delta int) replication.Write {
 	return replication.Write{Items: []replication.Item{{Queue: &shortline.QueueUpdate{ID: store, Delta: &delta}}}}
 }
 
-// requestBody is that of a request with the writes.
+// requestBody encodes the writes as a request body.
 func requestBody(t testing.TB, writes ...replication.Write) []byte {
 	t.Helper()
 	var body []byte
@@ -283,7 +283,7 @@ func TestPeerRefusesReplays(t *testing.T) {
 	}
 }
 
-// A write that is not acceptable fails alone, and what may not be written is refused as the public API refuses it.
+// An invalid write fails alone. A Peer validates writes as the public API does.
 func TestPeerJudgesEachWriteAlone(t *testing.T) {
 	seven := 7
 	tooMany := make([]replication.Item, maxPeerWriteItems+1)
@@ -348,7 +348,7 @@ func TestPeerIgnoresWhatANewerNodeAdds(t *testing.T) {
 	}
 }
 
-// The listener speaks nothing but HTTP/2, so a client of another protocol is cut off.
+// The listener speaks only HTTP/2, so it disconnects clients of other protocols.
 func TestPeerRefusesHTTP1(t *testing.T) {
 	addr := servePeer(t, primaryPeer(t, new(recorder)))
 	tr := new(http.Transport)
@@ -390,7 +390,7 @@ func FuzzPeerDecode(f *testing.F) {
 			if in.write.Idempotency == nil || len(in.write.Items) == 0 {
 				t.Fatalf("%+v has no key or no items", in.write)
 			}
-			line, err := encodeWrite(&in.write) // what is accepted survives another round
+			line, err := encodeWrite(&in.write) // an accepted write survives a round trip
 			if err != nil {
 				t.Fatal(err)
 			}

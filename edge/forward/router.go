@@ -17,30 +17,34 @@ import (
 
 // RouterConfig sets up a Router. Region, Directory and Local are required.
 type RouterConfig struct {
-	// Region is this node's.
+	// Region is this node's region.
 	Region    regions.ID
 	Directory Directory
-	// Local makes writes durable while this region is the primary. Its Submit fails with replication.ErrNotPrimary where nothing was
-	// written and another attempt makes sense.
+	// Local makes writes durable while this region is the primary. Its Submit fails with replication.ErrNotPrimary if
+	// nothing was written and a retry may succeed.
 	Local replication.Writer
-	// Remote passes writes on to the region that is the primary, and holds them while there is none; *Forwarder is one. Nil:
-	// there is no other region.
+	// Remote forwards writes to the primary region and holds them while there is none. *Forwarder implements it. If
+	// nil, there is no other region.
 	Remote replication.Writer
 	// Hold bounds a Submit whose caller sets no earlier deadline (10 s).
 	Hold time.Duration
-	// MaxHeld and MaxHeldBytes bound the items that are held here to be tried again, and about their size (20,000; 64 MiB).
-	// Past them Submit returns replication.ErrOverloaded. What Remote holds does not count.
+	// MaxHeld and MaxHeldBytes bound the items held here for a retry, and their approximate size (20,000; 64 MiB).
+	// Beyond them, Submit returns replication.ErrOverloaded. Items that Remote holds do not count.
 	MaxHeld, MaxHeldBytes int
-	// RetryMin and RetryMax are the pause between two attempts, at first and at most (10 ms, 500 ms). Half of it is random.
+	// RetryMin and RetryMax are the first and the longest pause between attempts (10 ms, 500 ms). Half of a pause is
+	// jitter.
 	RetryMin, RetryMax time.Duration
 	Log                *slog.Logger
 	Registerer         prometheus.Registerer
 }
 
-// Router is the replication.Writer of a node that may be in the primary region or in another one, which changes while it runs. Where
-// this region is the primary, a write goes to the local writer; if that cannot take it for now, the write is held and tried
-// again until it can, another region has become the primary, or time is up. Where there are other regions every write has
-// an idempotency key, the client's or one made here, so that one whose outcome is unknown is settled by the next attempt.
+// Router is the replication.Writer of a node whose region may gain or lose the primary role while it runs.
+//
+// In the primary region, a write goes to the local writer. If that cannot take it now, the Router holds the write. It
+// retries until the write succeeds, another region becomes the primary, or time runs out.
+//
+// With several regions, every write has an idempotency key, the client's or a generated one. The next attempt then
+// settles an unknown outcome.
 type Router struct {
 	cfg         RouterConfig
 	tenure      atomic.Pointer[tenure]
@@ -49,13 +53,13 @@ type Router struct {
 	writes      map[peerError]prometheus.Counter
 }
 
-// tenure is a time in which a region is the primary in one epoch.
+// tenure is the period in which one region is the primary in one epoch.
 type tenure struct {
 	local bool // the region is this node's
-	known bool // there is one at all
+	known bool // there is a primary
 	epoch uint64
 	who   regions.ID
-	over  context.Context // ends with it
+	over  context.Context // cancelled when the tenure ends
 	end   context.CancelFunc
 }
 
@@ -74,8 +78,8 @@ func NewRouter(cfg RouterConfig) *Router {
 		Help: "Further attempts of writes that this node's database did not take, or whose outcome was unknown."})}
 	writes := prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "shortline_writes_total",
-		Help: "Writes of this node's clients, wherever they were made durable, by what became of them."},
-		[]string{"result"})
+		Help: "Writes of this node's clients, wherever they were made durable, by what became of them.",
+	}, []string{"result"})
 	r.writes = map[peerError]prometheus.Counter{}
 	for _, result := range []peerError{writeDone, writeRefused, writeReplayed, writeNoPrimary, peerOverloaded,
 		peerUnknown, peerExpired, peerClosed, peerFailed} {
@@ -83,15 +87,15 @@ func NewRouter(cfg RouterConfig) *Router {
 	}
 	if cfg.Registerer != nil {
 		cfg.Registerer.MustRegister(r.retries, writes, prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-			Name: "shortline_writes_held", Help: "Items held because this node's database takes no writes."},
-			func() float64 { return float64(r.held.Load()) }))
+			Name: "shortline_writes_held", Help: "Items held because this node's database takes no writes.",
+		}, func() float64 { return float64(r.held.Load()) }))
 	}
 	r.look()
 	return r
 }
 
-// Run follows the Directory until ctx ends and returns nil. A write that is under way here when another region becomes the
-// primary, or another epoch begins, is given up and tried again there.
+// Run follows the Directory until ctx ends, and returns nil. When the primary or the epoch changes, local writes in
+// flight are cancelled and retried at the new primary.
 func (r *Router) Run(ctx context.Context) error {
 	for {
 		changed := r.cfg.Directory.Changed()
@@ -104,7 +108,7 @@ func (r *Router) Run(ctx context.Context) error {
 	}
 }
 
-// look begins a new tenure if the primary or the epoch is another one.
+// look begins a new tenure if the primary or the epoch has changed.
 func (r *Router) look() {
 	var now tenure
 	now.who, now.epoch, now.known = r.cfg.Directory.Primary()
@@ -122,9 +126,9 @@ func (r *Router) look() {
 	}
 }
 
-// Submit makes one write durable, wherever the primary is, and returns its result. The error is replication.ErrOverloaded,
-// ErrNoPrimary (time ran out), replication.ErrClosed, of ctx, or that of the store: of all these it is certain that nothing
-// was written. Only where it wraps replication.ErrOutcomeUnknown it is not.
+// Submit makes one write durable, wherever the primary is, and returns its result. Only an error that wraps
+// replication.ErrOutcomeUnknown leaves the outcome open. These errors mean that nothing was written:
+// replication.ErrOverloaded, ErrNoPrimary (time ran out), replication.ErrClosed, and an error of ctx or the store.
 func (r *Router) Submit(ctx context.Context, w replication.Write) (replication.Result, replication.Token, error) {
 	if len(w.Items) == 0 {
 		return r.cfg.Local.Submit(ctx, w)
@@ -145,7 +149,7 @@ func (r *Router) Submit(ctx context.Context, w replication.Write) (replication.R
 		if !done {
 			continue
 		}
-		if own { // the client sent no key; that it took several attempts is nothing to it
+		if own { // the client sent no key; our own retries are not reported as a replay
 			o.result.Replayed = false
 		}
 		r.count(&o)
@@ -153,11 +157,11 @@ func (r *Router) Submit(ctx context.Context, w replication.Write) (replication.R
 	}
 }
 
-// Results of writes beside the kinds of errors.
+// Result labels of writes, in addition to the error kinds.
 const (
 	writeDone      peerError = "ok"
 	writeReplayed  peerError = "replayed" // the answer to an earlier request with the same key
-	writeRefused   peerError = "refused"  // what it asks for cannot be: a store that is not there, a key used for something else
+	writeRefused   peerError = "refused"  // impossible: an unknown store, or a key used for another request
 	writeNoPrimary peerError = "no-primary"
 )
 
@@ -176,19 +180,19 @@ func (r *Router) count(o *forwardOutcome) {
 	r.writes[result].Inc()
 }
 
-// attempts are those of one write.
+// attempts tracks the attempts of one write.
 type attempts struct {
 	router *Router
 	write  replication.Write
 	n      int
-	maybe  bool  // one ended in a way that does not tell whether it was written
-	last   error // of the last one
-	holds  int64 // items and bytes that it counts for as held; 0: it does not
+	maybe  bool  // an attempt had an unknown outcome
+	last   error // error of the last attempt
+	holds  int64 // items counted as held, or 0; size has their bytes
 	size   int64
 }
 
-// once makes an attempt where the primary is now, and says whether that settles the write; if not, it has waited until
-// another attempt makes sense.
+// once makes one attempt at the current primary and reports whether that settles the write. If not, it returns when a
+// retry is due.
 func (a *attempts) once(ctx context.Context) (o forwardOutcome, done bool) {
 	r := a.router
 	t := r.tenure.Load()
@@ -197,7 +201,7 @@ func (a *attempts) once(ctx context.Context) (o forwardOutcome, done bool) {
 		o = a.local(ctx, t)
 	case r.cfg.Remote != nil:
 		o.result, o.token, o.err = r.cfg.Remote.Submit(ctx, a.write)
-		return a.sure(o), true // it has held the write as long as there was time
+		return a.sure(o), true // Remote has already held the write as long as it could
 	default:
 		o.err = fmt.Errorf("%w: there is no primary region", replication.ErrNotPrimary)
 	}
@@ -220,10 +224,10 @@ func (a *attempts) once(ctx context.Context) (o forwardOutcome, done bool) {
 	return o, false
 }
 
-// local makes one attempt at the local writer, for no longer than the tenure lasts.
+// local makes one attempt at the local writer. The attempt ends with the tenure.
 func (a *attempts) local(ctx context.Context, t *tenure) (o forwardOutcome) {
 	attempt := ctx
-	if a.router.cfg.Remote != nil { // else there is nowhere to go on
+	if a.router.cfg.Remote != nil { // otherwise there is nowhere else to retry
 		var cancel context.CancelFunc
 		attempt, cancel = context.WithCancel(ctx)
 		defer cancel()
@@ -234,12 +238,13 @@ func (a *attempts) local(ctx context.Context, t *tenure) (o forwardOutcome) {
 	}
 	o.result, o.token, o.err = a.router.cfg.Local.Submit(attempt, a.write)
 	if errors.Is(o.err, context.Canceled) && ctx.Err() == nil && !errors.Is(o.err, replication.ErrOutcomeUnknown) {
-		o.err = fmt.Errorf("%w: another region has become the primary", replication.ErrNotPrimary) // withdrawn before it was begun
+		// The write was withdrawn before it began.
+		o.err = fmt.Errorf("%w: another region has become the primary", replication.ErrNotPrimary)
 	}
 	return o
 }
 
-// pause waits for the time of the next attempt, or until the primary is another one.
+// pause waits until the next attempt is due or the primary changes.
 func (a *attempts) pause(ctx context.Context, t *tenure) error {
 	timer := time.NewTimer(backoff(a.router.cfg.RetryMin, a.router.cfg.RetryMax, a.n))
 	defer timer.Stop()
@@ -255,7 +260,7 @@ func (a *attempts) pause(ctx context.Context, t *tenure) error {
 	return nil
 }
 
-// sure makes an error say that the outcome is unknown, if that of an earlier attempt is.
+// sure turns an error into an unknown outcome if an earlier attempt had one.
 func (a *attempts) sure(o forwardOutcome) forwardOutcome {
 	if a.maybe && o.err != nil && !errors.Is(o.err, replication.ErrOutcomeUnknown) {
 		o.err = fmt.Errorf("%w: an earlier attempt was cut off, and the last ended with: %v",
@@ -272,7 +277,8 @@ func (a *attempts) hold() error {
 	r := a.router
 	items, size := int64(len(a.write.Items)), writeSize(&a.write)
 	held, bytes := r.held.Add(items), r.bytes.Add(size)
-	if held > items && (held > int64(r.cfg.MaxHeld) || bytes > int64(r.cfg.MaxHeldBytes)) { // one large write is let in where none is held
+	// One oversized write is accepted if nothing else is held.
+	if held > items && (held > int64(r.cfg.MaxHeld) || bytes > int64(r.cfg.MaxHeldBytes)) {
 		r.held.Add(-items)
 		r.bytes.Add(-size)
 		return replication.ErrOverloaded
@@ -293,7 +299,7 @@ func (a *attempts) release() {
 	}
 }
 
-// writeSize is about what a write takes in memory.
+// writeSize estimates the size of a write in memory.
 func writeSize(w *replication.Write) int64 {
 	size := 256
 	for i := range w.Items {

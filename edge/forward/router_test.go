@@ -122,7 +122,7 @@ func TestRouterBoundsWhatItHolds(t *testing.T) {
 	})
 }
 
-// A write that is under way when the primary moves away is given up here and settled there by its key.
+// A write in flight when the primary moves is cancelled here. Its key settles it at the new primary.
 func TestRouterFollowsThePrimary(t *testing.T) {
 	for name, state := range map[string]error{
 		"waits":     context.Canceled,
@@ -162,7 +162,7 @@ func TestRouterFollowsThePrimary(t *testing.T) {
 	}
 }
 
-// An outcome that is unknown stays so unless a key can settle it, also if later attempts surely wrote nothing.
+// An outcome stays unknown unless a key settles it, even if later attempts certainly wrote nothing.
 func TestRouterCallsTheUnknownUnknown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := 0

@@ -20,7 +20,7 @@ import (
 	"github.com/shortline/shortline/replication"
 )
 
-// verdict is what an attempt that brought no result means for a write.
+// verdict says how to treat a write after an attempt without a result.
 type verdict struct {
 	err        error
 	maybe      bool // it may have been written
@@ -28,7 +28,7 @@ type verdict struct {
 	final      bool // trying again will not help
 }
 
-// sure returns err, unless an earlier attempt leaves it open whether the write was written.
+// sure returns err, marked as an unknown outcome if an earlier attempt had one.
 func (p *heldWrite) sure(err error) error {
 	if p.maybe {
 		return fmt.Errorf("%w: an earlier attempt was cut off, and the last ended with: %w",
@@ -69,7 +69,7 @@ func (f *Forwarder) send(ctx context.Context, b *forwardBatch) {
 	}
 }
 
-// judgeLocked does with a write that got no result what the verdict says.
+// judgeLocked fails or retries a write without a result, as the verdict says.
 func (f *Forwarder) judgeLocked(p *heldWrite, v verdict, now time.Time) {
 	if v.final {
 		f.queue.finish(p, forwardOutcome{err: p.sure(v.err)})
@@ -78,8 +78,8 @@ func (f *Forwarder) judgeLocked(p *heldWrite, v verdict, now time.Time) {
 	f.queue.again(p, v, now)
 }
 
-// exchange sends the batch and takes writes that have been answered out of left. The verdict is for those that remain, and
-// failed tells that the node should be left alone.
+// exchange sends the batch and removes answered writes from left. The verdict applies to the remaining writes. failed
+// means that the node should be avoided.
 func (f *Forwarder) exchange(ctx context.Context, b *forwardBatch, left map[int]*heldWrite) (v verdict, failed bool) {
 	res, err := f.request(ctx, b)
 	if err != nil {
@@ -91,12 +91,13 @@ func (f *Forwarder) exchange(ctx context.Context, b *forwardBatch, left map[int]
 	}
 	speaks, _ := strconv.Atoi(res.Header.Get(peer.HeaderVersion))
 	dec := json.NewDecoder(io.LimitReader(res.Body, 4*maxPeerBytes))
-	turned := false // the node said of a write that it is not, or no longer, one to ask
+	turned := false // the node answered a write with "not primary" or "closed"
 	for len(left) > 0 {
 		var a wireAnswer
 		if err := dec.Decode(&a); err != nil {
-			return verdict{err: fmt.Errorf("the answer of %s was cut off: %w", b.lane.peer.Name, err), maybe: true},
-				true
+			return verdict{
+				err: fmt.Errorf("the answer of %s was cut off: %w", b.lane.peer.Name, err), maybe: true,
+			}, true
 		}
 		p := left[a.Write]
 		if p == nil {
@@ -128,7 +129,7 @@ func (e *olderError) Error() string {
 
 func (*olderError) Unwrap() error { return ErrOlderPrimary }
 
-// deliver does with one write what its line of the answer says. speaks is the version of the node that answered.
+// deliver handles the response line of one write. speaks is the version of the responding node.
 func (f *Forwarder) deliver(p *heldWrite, a *wireAnswer, node string, speaks int) {
 	var o forwardOutcome
 	v := verdict{err: fmt.Errorf("%s answered %s: %s", node, a.Error, clipDetail(a.Detail))}
@@ -139,7 +140,7 @@ func (f *Forwarder) deliver(p *heldWrite, a *wireAnswer, node string, speaks int
 			break
 		}
 		if p.ownKey {
-			o.result.Replayed = false // the client sent no key; that we had to try twice is nothing to it
+			o.result.Replayed = false // the client sent no key; our own retries are not reported as a replay
 		}
 		f.mu.Lock()
 		defer f.mu.Unlock()
@@ -153,7 +154,7 @@ func (f *Forwarder) deliver(p *heldWrite, a *wireAnswer, node string, speaks int
 		if a.Error == peerInvalid && speaks < p.needs {
 			v.err = &olderError{node, speaks, p.needs}
 		}
-	default: // peerUnknown, and what only a newer node knows
+	default: // peerUnknown, or a kind that only newer nodes know
 		v.maybe = true
 	}
 	f.mu.Lock()
@@ -170,7 +171,7 @@ func (f *Forwarder) request(ctx context.Context, b *forwardBatch) (*http.Respons
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost,
 		peer.Scheme(f.cfg.Identity)+b.lane.peer.Addr+peerWritesPath, bytes.NewReader(body))
 	if err != nil {
-		return nil, &net.OpError{Op: "dial", Net: "tcp", Err: err} // an address that is none: nothing was sent
+		return nil, &net.OpError{Op: "dial", Net: "tcp", Err: err} // invalid address: nothing was sent
 	}
 	req.Header.Set("Content-Type", "application/x-ndjson")
 	f.signer.Sign(req, body, 1, now)
@@ -180,7 +181,7 @@ func (f *Forwarder) request(ctx context.Context, b *forwardBatch) (*http.Respons
 	return res, err
 }
 
-// spansOf are the spans of the writes, in their order; nil where none is traced.
+// spansOf returns the spans of the writes in order, or nil if none is traced.
 func spansOf(writes []*heldWrite) []trace.Span {
 	var spans []trace.Span
 	for i, p := range writes {
@@ -194,13 +195,14 @@ func spansOf(writes []*heldWrite) []trace.Span {
 	return spans
 }
 
-// peerTimeout is what of the time left the other node may use: it should give up, and say so, while the caller still listens.
+// peerTimeout returns how much of the remaining time the other node may use. It should report its timeout while the
+// caller still waits.
 func peerTimeout(left time.Duration) time.Duration {
 	return left - min(left/5, 300*time.Millisecond)
 }
 
-// refused reads the answer to a request that was refused as a whole. That nothing was written is certain only where the
-// answer is from a node and not from something in between.
+// refused reads the response to a request that was refused as a whole. Only a response from a node, not from a proxy,
+// proves that nothing was written.
 func (f *Forwarder) refused(res *http.Response, b *forwardBatch) verdict {
 	text, _ := io.ReadAll(io.LimitReader(res.Body, 4<<10))
 	var why peer.Refusal
@@ -212,7 +214,7 @@ func (f *Forwarder) refused(res *http.Response, b *forwardBatch) verdict {
 	case peerNotPrimary, peerClosed:
 	case peerOverloaded:
 		v.overloaded = true
-	case peerUnauthorized, peerSkewed, peerTooNew, peerReplayed, peerLoop: // elsewhere, or once it is mended
+	case peerUnauthorized, peerSkewed, peerTooNew, peerReplayed, peerLoop: // retry elsewhere, or after a fix
 		f.cfg.Log.Warn("another node refused writes", "node", b.lane.peer.Name, "err", v.err)
 	case peerMalformed, peerTooLarge:
 		f.cfg.Log.Error("another node could not read writes", "node", b.lane.peer.Name, "err", v.err)
@@ -241,8 +243,8 @@ func newForwardMetrics(r prometheus.Registerer, f *Forwarder) *forwardMetrics {
 		retried: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "shortline_forward_retries_total", Help: "Requests with writes that had been sent before."}),
 		failed: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "shortline_forward_failed_total", Help: "Writes that could not be forwarded, by kind."},
-			[]string{"kind"}),
+			Name: "shortline_forward_failed_total", Help: "Writes that could not be forwarded, by kind.",
+		}, []string{"kind"}),
 		seconds: prometheus.NewHistogram(prometheus.HistogramOpts{
 			Name: "shortline_forward_seconds", Help: "Time from a write's arrival until it was answered.",
 			Buckets: prometheus.ExponentialBuckets(0.001, 2, 15)}),
@@ -252,12 +254,12 @@ func newForwardMetrics(r prometheus.Registerer, f *Forwarder) *forwardMetrics {
 	}
 	if r != nil {
 		held := prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-			Name: "shortline_forward_held", Help: "Writes held because no node of the primary region takes them."},
-			func() float64 {
-				f.mu.Lock()
-				defer f.mu.Unlock()
-				return float64(f.queue.parked.Len())
-			})
+			Name: "shortline_forward_held", Help: "Writes held because no node of the primary region takes them.",
+		}, func() float64 {
+			f.mu.Lock()
+			defer f.mu.Unlock()
+			return float64(f.queue.parked.Len())
+		})
 		r.MustRegister(m.forwarded, m.requests, m.retried, m.failed, m.seconds, held)
 	}
 	return m

@@ -11,7 +11,7 @@ import (
 	"github.com/shortline/shortline/internal/span"
 )
 
-// traces are the spans at the sending node that the writes of a request are below.
+// traces returns the parent spans, at the sending node, of a request's writes.
 func (p *Peer) traces(r *http.Request) map[int]trace.SpanContext {
 	if p.cfg.Tracing == nil {
 		return nil
@@ -26,7 +26,7 @@ func (p *Peer) traced(ctx context.Context, i int, traces map[int]trace.SpanConte
 	}
 	sender, ok := traces[i]
 	if !ok {
-		return trace.ContextWithSpan(ctx, noop.Span{}), noop.Span{} // the request's own span is of another write
+		return trace.ContextWithSpan(ctx, noop.Span{}), noop.Span{} // the request's span belongs to another write
 	}
 	request := trace.SpanFromContext(ctx)
 	opts := []trace.SpanStartOption{trace.WithSpanKind(trace.SpanKindConsumer)}

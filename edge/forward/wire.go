@@ -15,14 +15,15 @@ import (
 	"github.com/shortline/shortline/replication"
 )
 
-// What nodes say to each other, in JSON, a line a write in both directions. A sender names the version that it speaks and
-// the lowest that its message needs. A field that is not known is refused from a node of the same version or an older one,
-// where it can only be a mistake, and ignored from a newer one, which raises peer.Needs where ignoring would lose something.
+// Nodes exchange JSON, one line per write in both directions. A sender states its own version and the lowest version
+// that its message needs. An unknown field from a node of the same or an older version can only be a mistake, so it is
+// refused. An unknown field from a newer node is ignored. That node raises peer.Needs if ignoring the field would lose
+// something.
 const (
 	peerWritesPath = "/internal/v1/writes"
 )
 
-// Limits of one request between nodes. The public API lets nothing through that does not fit into them.
+// Limits of one request between nodes. Everything that the public API accepts fits within them.
 const (
 	maxPeerBytes      = 16 << 20
 	maxPeerWrites     = 2000
@@ -35,7 +36,7 @@ const (
 
 // wireWrite is one line of a request. Its timeout comes first on the line and is set anew for each attempt.
 type wireWrite struct {
-	// TimeoutMS is how long the caller still waits: relative, so that clocks need not agree.
+	// TimeoutMS is the caller's remaining time. It is relative, so clocks need not agree.
 	TimeoutMS int64      `json:"timeout_ms,omitempty"`
 	Key       wireIdem   `json:"idempotency"`
 	Items     []wireItem `json:"items"`
@@ -65,7 +66,7 @@ type wireUse struct {
 	At time.Time       `json:"at"`
 }
 
-// wireUsual is what is usual at a store.
+// wireUsual is a store's usual line.
 type wireUsual struct {
 	ID    shortline.StoreID `json:"id"`
 	Usual []byte            `json:"usual"`
@@ -83,7 +84,8 @@ type wireUpdate struct {
 	ClosedUntil *time.Time `json:"closed_until,omitempty"`
 }
 
-// versionOf is the version that a node has to speak to take the write. An older one refuses it alone, so that others go on.
+// versionOf returns the version that a node needs to take the write. An older node refuses only this write, so the
+// others proceed.
 func versionOf(w *replication.Write) int {
 	needs := peer.Needs
 	for i := range w.Items {
@@ -112,8 +114,8 @@ type wireKey struct {
 	ExpiresAt *time.Time          `json:"expires_at,omitempty"`
 }
 
-// wireAnswer is one line of an answer: what became of the write of that place in the request. Lines come in any order, each
-// as soon as it is known.
+// wireAnswer is one line of a response: the result of the write at that index in the request. Lines come in any order,
+// each as soon as it is known.
 type wireAnswer struct {
 	Write    int          `json:"write"`
 	Error    peerError    `json:"error,omitempty"`
@@ -138,11 +140,11 @@ type wireQueueResult struct {
 	Applied   bool      `json:"applied,omitempty"`
 	Reason    string    `json:"reason,omitempty"`
 	Clamped   bool      `json:"clamped,omitempty"`
-	// Notes are asked for by updates of version 3 alone.
+	// Notes are requested only by updates of version 3.
 	Notes *shortline.LineNotes `json:"notes,omitempty"`
 }
 
-// peerError says why a write, or a whole request, was not done. Of all but peerUnknown it is certain that nothing was written.
+// peerError says why a write or a whole request failed. Every kind except peerUnknown means that nothing was written.
 type peerError = peer.Kind
 
 const (
@@ -150,12 +152,12 @@ const (
 	peerOverloaded           = peer.Overloaded
 	peerClosed     peerError = "closed"
 	peerExpired    peerError = "expired"   // the caller's time ran out first
-	peerInvalid    peerError = "invalid"   // this one write is not acceptable
+	peerInvalid    peerError = "invalid"   // this write is invalid
 	peerMismatch   peerError = "mismatch"  // replication.ErrIdempotencyMismatch
 	peerFailed               = peer.Failed // the store did not take it
 	peerUnknown    peerError = "unknown"
 
-	// Of whole requests.
+	// These apply to whole requests.
 	peerUnauthorized = peer.Unauthorized
 	peerSkewed       = peer.Skewed
 	peerReplayed     = peer.Replayed
@@ -168,9 +170,10 @@ const (
 // encodeWrite makes the line of a write, without its timeout.
 func encodeWrite(w *replication.Write) ([]byte, error) {
 	k := w.Idempotency
-	out := wireWrite{Key: wireIdem{
-		Scope: k.Scope, Key: k.Key, Hash: hex.EncodeToString(k.BodyHash[:]), TTLMS: k.TTL.Milliseconds(),
-	},
+	out := wireWrite{
+		Key: wireIdem{
+			Scope: k.Scope, Key: k.Key, Hash: hex.EncodeToString(k.BodyHash[:]), TTLMS: k.TTL.Milliseconds(),
+		},
 		Items: make([]wireItem, len(w.Items))}
 	for i, item := range w.Items {
 		it := &out.Items[i]
@@ -224,8 +227,8 @@ type incoming struct {
 var errTooMany = fmt.Errorf("more than %d writes or %d items in one request; send fewer at a time",
 	maxPeerWrites, maxPeerItems)
 
-// decodeWrites reads a request. What cannot be read at all makes the whole of it an error; a write that can be read and is
-// not acceptable has a fault of its own. lenient ignores unknown fields.
+// decodeWrites parses a request. Unreadable input fails the whole request. A readable but invalid write gets its own
+// fault. lenient ignores unknown fields.
 func decodeWrites(body []byte, lenient bool) ([]incoming, error) {
 	dec := json.NewDecoder(bytes.NewReader(body))
 	if !lenient {
@@ -259,7 +262,7 @@ func decodeWrites(body []byte, lenient bool) ([]incoming, error) {
 	return writes, nil
 }
 
-// write checks a line as the public API checks what clients send.
+// write validates a line as the public API validates client input.
 func (w *wireWrite) write() (replication.Write, error) {
 	var out replication.Write
 	if n := len(w.Items); n < 1 || n > maxPeerWriteItems {
@@ -317,9 +320,8 @@ func (it *wireItem) item() (replication.Item, error) {
 		}
 	}
 	if set != 1 {
-		return replication.Item{},
-			fmt.Errorf("exactly one of queue, put, delete, key, use, usual and conditional is required; %d are there",
-				set)
+		return replication.Item{}, fmt.Errorf(
+			"exactly one of queue, put, delete, key, use, usual and conditional is required; %d are there", set)
 	}
 	switch {
 	case it.Conditional != nil:
@@ -328,7 +330,7 @@ func (it *wireItem) item() (replication.Item, error) {
 		u := &shortline.QueueUpdate{ID: it.Queue.ID, Length: it.Queue.Length, Delta: it.Queue.Delta,
 			WaitS: it.Queue.WaitS, Withdraw: it.Queue.Withdraw, ClosedUntil: it.Queue.ClosedUntil}
 		if at := it.Queue.ObservedAt; at != nil {
-			if at.IsZero() { // to a QueueUpdate this would mean that there is none
+			if at.IsZero() { // a QueueUpdate would read this as absent
 				return replication.Item{}, errors.New("observed_at: the year 1 is not between 1970 and 2200")
 			}
 			u.ObservedAt = *at
@@ -341,7 +343,7 @@ func (it *wireItem) item() (replication.Item, error) {
 		_, err := shortline.ParseStoreID(string(it.Delete))
 		return replication.Item{Delete: it.Delete}, err
 	case it.Use != nil:
-		_, err := shortline.ParseStoreID(string(it.Use.ID)) // the same letters, and no more of them
+		_, err := shortline.ParseStoreID(string(it.Use.ID)) // same alphabet and length limit
 		return replication.Item{Use: &shortline.KeyUse{ID: it.Use.ID, At: it.Use.At}}, err
 	case it.Usual != nil:
 		u := &shortline.UsualUpdate{ID: it.Usual.ID, Usual: it.Usual.Usual, At: it.Usual.At}
@@ -350,7 +352,7 @@ func (it *wireItem) item() (replication.Item, error) {
 	k := it.Key
 	key := &shortline.Key{ID: k.ID, Name: k.Name, Scopes: k.Scopes, Stores: k.Stores, CreatedAt: k.CreatedAt,
 		RevokedAt: k.RevokedAt, ExpiresAt: k.ExpiresAt}
-	if _, err := shortline.ParseStoreID(string(k.ID)); err != nil { // the same letters, and no more of them
+	if _, err := shortline.ParseStoreID(string(k.ID)); err != nil { // same alphabet and length limit
 		return replication.Item{}, fmt.Errorf("key %w", err)
 	}
 	if err := decodeHash(&key.Hash, k.Hash); err != nil {
@@ -359,7 +361,7 @@ func (it *wireItem) item() (replication.Item, error) {
 	return replication.Item{Key: key}, key.Validate()
 }
 
-// encodeResult makes the line that answers the write of that place.
+// encodeResult returns the response line for the write at that index.
 func encodeResult(write int, res replication.Result, token replication.Token) wireAnswer {
 	out := wireAnswer{Write: write, Token: token.String(), At: res.At, Replayed: res.Replayed,
 		Items: make([]wireResult, len(res.Items))}
@@ -374,7 +376,7 @@ func encodeResult(write int, res replication.Result, token replication.Token) wi
 	return out
 }
 
-// result is the inverse of encodeResult for a write of so many items.
+// result is the inverse of encodeResult for a write with that many items.
 func (a *wireAnswer) result(items int) (replication.Result, replication.Token, error) {
 	token, err := replication.ParseToken(a.Token)
 	if err != nil {
@@ -390,11 +392,11 @@ func (a *wireAnswer) result(items int) (replication.Result, replication.Token, e
 	for i, item := range a.Items {
 		res.Items[i] = replication.ItemResult{Status: item.Status, Rev: item.Rev, ServiceS: item.ServiceS}
 		if q := item.Queue; q != nil {
-			res.Items[i].Queue = &shortline.QueueResult{Queue: shortline.Queue{Length: q.Length,
-				UpdatedAt: q.UpdatedAt, Rev: q.Rev},
+			res.Items[i].Queue = &shortline.QueueResult{
+				Queue:   shortline.Queue{Length: q.Length, UpdatedAt: q.UpdatedAt, Rev: q.Rev},
 				Applied: q.Applied, Reason: q.Reason, Clamped: q.Clamped, Notes: q.Notes}
 		}
-		// The handlers look into Queue without asking where the status says that it is there.
+		// Handlers use Queue without a nil check if the status says that it is set.
 		if (item.Status == replication.StatusQueue) != (item.Queue != nil) || item.Status < replication.StatusCreated {
 			return replication.Result{}, token,
 				fmt.Errorf("result %d has status %d, which does not go with what else it has", i, item.Status)
