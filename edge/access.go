@@ -14,8 +14,7 @@ import (
 	"github.com/shortline/shortline"
 )
 
-// bearer returns the API key that the request carries, nil if it carries none. A key that is not one, is not known or is
-// revoked is 401.
+// bearer returns the request's API key, or nil if it has none. A malformed, unknown, revoked or expired key is a 401.
 func (s *Server) bearer(r *http.Request) (*shortline.Key, error) {
 	header := r.Header.Get("Authorization")
 	if header == "" {
@@ -35,7 +34,7 @@ func (s *Server) bearer(r *http.Request) (*shortline.Key, error) {
 	}
 	key := st.key(id)
 	if key == nil {
-		key = new(shortline.Key) // take the same time
+		key = new(shortline.Key) // take as long as for a known key
 		_ = key.Matches(hash)
 		return nil, unauthorized("this API key is not known here; list the keys with: shortline keys list")
 	}
@@ -62,10 +61,8 @@ func (s *Server) allow(r *http.Request, scope shortline.Scope) (*shortline.Key, 
 	case err != nil:
 		return nil, err
 	case key == nil:
-		return nil,
-			unauthorized(
-				fmt.Sprintf("this needs an API key with the scope %s; send the header Authorization: Bearer KEY",
-					scope))
+		return nil, unauthorized(fmt.Sprintf(
+			"this needs an API key with the scope %s; send the header Authorization: Bearer KEY", scope))
 	case !key.Allows(scope):
 		return nil, &apiError{
 			kind: kindForbidden, detail: fmt.Sprintf("the API key %s does not have the scope %s", key.ID, scope),
@@ -91,7 +88,8 @@ func (s *Server) allowReadOf(r *http.Request, id shortline.StoreID) error {
 	return s.allowRead(r)
 }
 
-// readsOnly returns the one store that a request may read, where reads need a key and it has a till key; else "".
+// readsOnly returns the one store that a request may read, if reads need a key and it has a till key. Otherwise it
+// returns "".
 func (s *Server) readsOnly(r *http.Request) shortline.StoreID {
 	if s.cfg.RequireKeyForReads {
 		if key, _ := s.bearer(r); key != nil {
@@ -130,10 +128,13 @@ func (s *Server) require(scope shortline.Scope) echo.MiddlewareFunc {
 	}
 }
 
-// adminGuard is the admin port's handler. On a loopback address whoever reaches the port is an operator; so that a page
-// in the operator's browser is not one too, a foreign Host or Origin is refused there, and bodies must be JSON, which a
-// page cannot send across origins without asking first. On any other address all but readiness and metrics asks for the
-// scope admin.
+// adminGuard returns the admin port's handler.
+//
+// On a loopback address, anyone who reaches the port is an operator. A web page in the operator's browser must not be
+// one, so a foreign Host or Origin is refused. Also, bodies must be JSON, which a page cannot send across origins
+// without a preflight.
+//
+// On any other address, everything except the probes and metrics requires the admin scope.
 func (s *Server) adminGuard(addr net.Addr) http.Handler {
 	loopback := false
 	if ap, err := netip.ParseAddrPort(addr.String()); err == nil {
@@ -150,7 +151,7 @@ func (s *Server) adminGuard(addr net.Addr) http.Handler {
 		}
 		if loopback && (r.Method == http.MethodGet || r.Method == http.MethodHead) && servesConsole(r.URL.Path) {
 			if r.URL.Path == "/" && r.URL.RawQuery == "" {
-				http.Redirect(w, r, "/?admin", http.StatusFound) // so that the page knows where it is
+				http.Redirect(w, r, "/?admin", http.StatusFound) // tells the page that this is the admin port
 				return
 			}
 			s.public.ServeHTTP(w, r)
@@ -160,8 +161,8 @@ func (s *Server) adminGuard(addr net.Addr) http.Handler {
 	})
 }
 
-// servesConsole tells whether a path is of the map console or of what it reads. An operator at this machine opens it at the admin
-// port, where the verbs ask for no key.
+// servesConsole reports whether a path belongs to the map console or its data. A local operator opens the console on
+// the admin port, where verbs need no key.
 func servesConsole(path string) bool {
 	switch path {
 	case "/", "/app-worker.js", "/app.webmanifest", "/shortline.js", "/docs", "/docs.js", "/openapi.json", "/healthz":

@@ -21,8 +21,8 @@ type Health struct {
 	Notes  map[string]string `json:"notes,omitempty" doc:"What is good to know and no reason not to be ready"`
 }
 
-// healthz answers GET /healthz, which balancers ask: 200 while this node serves reads, from memory alone too, and 503
-// while it starts and stops.
+// healthz answers GET /healthz, for load balancers. It returns 200 while this node serves reads, even if only from
+// memory. It returns 503 while the node starts or stops.
 func (s *Server) healthz(c echo.Context) error {
 	if health, reason := s.Health(); health != regions.Healthy {
 		return &apiError{kind: kindNotReady, detail: "not ready for requests: " + reason, retryAfter: time.Second}
@@ -30,7 +30,7 @@ func (s *Server) healthz(c echo.Context) error {
 	return s.answer(c, http.StatusOK, "", Health{Status: "ok"})
 }
 
-// checks are what readiness is made of.
+// checks runs the readiness checks.
 func (s *Server) checks(ctx context.Context) (map[string]string, bool) {
 	checks := map[string]string{"snapshot": "ok", "feed": "ok", "store": "ok", "stopping": "ok"}
 	if _, err := s.state(); err != nil {
@@ -63,7 +63,7 @@ func (s *Server) checks(ctx context.Context) (map[string]string, bool) {
 	return checks, true
 }
 
-// adminPort puts everything that the admin port serves on e.
+// adminPort registers the admin port's routes on e.
 func (s *Server) adminPort(e *echo.Echo, gatherer prometheus.Gatherer) {
 	e.GET("/livez", func(c echo.Context) error { return s.answer(c, http.StatusOK, "", Health{Status: "ok"}) })
 	e.GET("/readyz", func(c echo.Context) error {
@@ -73,8 +73,8 @@ func (s *Server) adminPort(e *echo.Echo, gatherer prometheus.Gatherer) {
 			notes[name] = note()
 		}
 		if !ready {
-			return s.answer(c, http.StatusServiceUnavailable,
-				"", Health{Status: "not ready", Checks: checks, Notes: notes})
+			return s.answer(c, http.StatusServiceUnavailable, "",
+				Health{Status: "not ready", Checks: checks, Notes: notes})
 		}
 		return s.answer(c, http.StatusOK, "", Health{Status: "ok", Checks: checks, Notes: notes})
 	})
@@ -84,5 +84,6 @@ func (s *Server) adminPort(e *echo.Echo, gatherer prometheus.Gatherer) {
 	e.GET("/debug/pprof/profile", echo.WrapHandler(http.HandlerFunc(pprof.Profile)))
 	e.GET("/debug/pprof/symbol", echo.WrapHandler(http.HandlerFunc(pprof.Symbol)))
 	e.GET("/debug/pprof/trace", echo.WrapHandler(http.HandlerFunc(pprof.Trace)))
-	s.register(e, s.adminRoutes(func(next echo.HandlerFunc) echo.HandlerFunc { return next })) // adminGuard has decided
+	// adminGuard has already checked access.
+	s.register(e, s.adminRoutes(func(next echo.HandlerFunc) echo.HandlerFunc { return next }))
 }

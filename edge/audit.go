@@ -6,8 +6,8 @@ import (
 	"github.com/labstack/echo/v4"
 )
 
-// audited is the middleware around the calls of administrators, outside of what lets them in: it writes down who asked for what change, from
-// where, and what became of it, and whoever was refused. Reading is not written down.
+// audited is the middleware that audits admin requests. It wraps the access check. It logs who requested which change,
+// from where, and with what result. It also logs every refusal of access. Allowed reads are not logged.
 func (s *Server) audited(next echo.HandlerFunc) echo.HandlerFunc {
 	return func(c echo.Context) error {
 		err := next(c)
@@ -22,8 +22,8 @@ func (s *Server) audited(next echo.HandlerFunc) echo.HandlerFunc {
 	}
 }
 
-// audit writes one event. Nothing of the request's body is in it, nor of a key but its id; whatever else came from outside is text to the
-// logger, never a line.
+// audit logs one event. The event has nothing of the request's body, and only the id and name of a key. Other client
+// input is logged as attribute values, so it cannot forge a line.
 func (s *Server) audit(r *http.Request, action, id string, status int, problem *apiError) {
 	refused := status == http.StatusUnauthorized || status == http.StatusForbidden
 	if s.auditLog == nil || !refused && (r.Method == http.MethodGet || r.Method == http.MethodHead) {
@@ -36,8 +36,8 @@ func (s *Server) audit(r *http.Request, action, id string, status int, problem *
 	} else if err == nil && !refused {
 		who = "operator at the admin port"
 	}
-	attrs := []any{"id", id, "who", who, "from", addr.String(), "action", r.Method + " " + action, "path",
-		clip(r.URL.Path), "status", status, "region", s.cfg.Region}
+	attrs := []any{"id", id, "who", who, "from", addr.String(), "action", r.Method + " " + action,
+		"path", clip(r.URL.Path), "status", status, "region", s.cfg.Region}
 	if problem != nil {
 		attrs = append(attrs, "problem", problem.kind.name)
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/shortline/shortline"
 )
 
-// Keys end by themselves, and have successors; all of that, and who was refused, is in the audit log, on a line each, and no secret is.
+// Keys expire and can be rotated. The audit log has one line for each change and refusal, and no secret.
 func TestKeysEndAndDeedsAreWrittenDown(t *testing.T) {
 	var log bytes.Buffer
 	n := newTestNode(t, func(s *nodeSetup) { s.audit = slog.New(slog.NewJSONHandler(&log, nil)) })

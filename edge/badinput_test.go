@@ -14,7 +14,7 @@ import (
 	"github.com/shortline/shortline"
 )
 
-// raw sends bytes to the public port, says that there will be no more, and returns all that comes back.
+// raw sends bytes to the public port, closes its writing side, and returns everything that comes back.
 func (n *testNode) raw(t testing.TB, text string) string {
 	t.Helper()
 	conn, err := net.Dial("tcp", strings.TrimPrefix(n.api, "http://"))
@@ -26,7 +26,7 @@ func (n *testNode) raw(t testing.TB, text string) string {
 		t.Fatal(err)
 	}
 	_ = conn.(*net.TCPConn).CloseWrite()
-	answer, _ := io.ReadAll(conn) // a reset after the answer is none of our business
+	answer, _ := io.ReadAll(conn) // ignore a reset after the response
 	return string(answer)
 }
 
@@ -123,7 +123,7 @@ func TestBadQueries(t *testing.T) {
 	}
 }
 
-// checkRefusal wants a problem of bad input that names the fields, given in order of the alphabet.
+// checkRefusal expects a bad-input problem that names these fields. List them alphabetically.
 func checkRefusal(t *testing.T, rep reply, status int, fields string) {
 	t.Helper()
 	kind := map[int]string{400: "malformed-request", 413: "too-large", 415: "unsupported-media-type",

@@ -70,7 +70,7 @@ func decode(body []byte, v any) error {
 	return cmp.Or(faults, jsonProblem(json.Unmarshal(mended, v)))
 }
 
-// jsonProblem says why a body is no JSON object.
+// jsonProblem says why a body is not a JSON object.
 func jsonProblem(err error) error {
 	var syntax *json.SyntaxError
 	var kind *json.UnmarshalTypeError

@@ -11,7 +11,7 @@ import (
 	"github.com/labstack/echo/v4"
 )
 
-// maxUnpacked bounds what a compressed import becomes. Other calls have lower limits of their own.
+// maxUnpacked bounds the decompressed size of an import. Other calls have lower limits of their own.
 const maxUnpacked = 1 << 30
 
 // unpackedBody returns the request's body without its Content-Encoding. A compressed one may unpack to limit bytes.

@@ -10,7 +10,7 @@ import (
 	"github.com/shortline/shortline"
 )
 
-// serve sends a JSON body straight to the public handler, and wants an answer below 500 that is JSON.
+// serve sends a JSON body straight to the public handler, and expects a JSON response with a status below 500.
 func (n *testNode) serve(t *testing.T, method, path, body string) reply {
 	t.Helper()
 	req := httptest.NewRequest(method, path, strings.NewReader(body))
@@ -29,7 +29,7 @@ func (n *testNode) serve(t *testing.T, method, path, body string) reply {
 	return rep
 }
 
-// FuzzQueueBody wants of every body a queue within its bounds, or a refusal; and that it says the same in a request of many.
+// FuzzQueueBody checks that every body yields a queue within bounds or a refusal, and the same result in a batch.
 func FuzzQueueBody(f *testing.F) {
 	for _, body := range []string{
 		`{"length":7}`, `{"delta":-1}`, `{"length":1,"delta":1}`, `{}`, `null`, `[]`, `{"length":1.5}`,
@@ -57,8 +57,8 @@ func FuzzQueueBody(f *testing.F) {
 	})
 }
 
-// FuzzPutStore wants of every body a refusal, or a store that is served just as it was answered and stays as it is when it is
-// sent again.
+// FuzzPutStore checks that every body is either refused or stored. A stored one must read back as the PUT returned it,
+// and must not change when sent again.
 func FuzzPutStore(f *testing.F) {
 	for _, body := range []string{
 		`{"name":"x","lat":1,"lng":2}`, `{"id":"a","name":"x","lat":-0,"lng":180,"brand":"B","address":{"city":"C"},` +

@@ -14,9 +14,9 @@ import (
 	"github.com/shortline/shortline"
 )
 
-// mend takes a second look at a body that encoding/json refused to read into a t: that stops at the first fault, and
-// takes 7.0 for no integer. It returns every fault, and a body that can be read. In that body unknown members are gone
-// and wrong values have stand-ins, so the caller can check the rest. The body is nil if it was no JSON object.
+// mend rechecks a body that encoding/json could not decode into a t. encoding/json stops at the first fault and rejects
+// 7.0 as an integer. mend returns every fault and a body that can be decoded. That body has no unknown members and has
+// placeholders for wrong values, so the caller can check the rest. It is nil if the input was not a JSON object.
 func mend(body []byte, t reflect.Type) (mended []byte, faults error) {
 	var object map[string]any
 	dec := json.NewDecoder(bytes.NewReader(body))
@@ -32,7 +32,7 @@ func mend(body []byte, t reflect.Type) (mended []byte, faults error) {
 type mender struct {
 	faults     []shortline.FieldError
 	unreadable bool
-	fields     map[reflect.Type]map[string]reflect.Type // of structs, by their names in JSON
+	fields     map[reflect.Type]map[string]reflect.Type // struct field types by JSON name
 }
 
 // value mends v. field names it without indices, path with them: updates.length and updates[3].length.

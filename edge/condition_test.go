@@ -24,7 +24,7 @@ func TestConditionalWrites(t *testing.T) {
 	put("two", `If-Match: "foreign", "1"`).want(t, 412)
 	checkRefusal(t, put("two", "If-Match: 1-u", `If-None-Match: *, "a"`), 400, "If-Match If-None-Match")
 
-	n.clock.advance(12 * time.Hour) // the store closes, which is no change of it
+	n.clock.advance(12 * time.Hour) // the store closes, but its row does not change
 	n.write(t, "POST", path+"/queue", `{"length":3}`).want(t, 200)
 	second := put("two", `If-Match: "a,b"`, "If-Match: "+first).want(t, 200).header.Get("ETag")
 	put("three", "If-Match: "+first).want(t, 412)

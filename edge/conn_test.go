@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// countedConn counts the changes of deadlines that reach the connection below.
+// countedConn counts the deadline changes that reach the underlying connection.
 type countedConn struct {
 	net.Conn
 	reads, writes int
@@ -21,9 +21,8 @@ func (c *countedConn) SetWriteDeadline(t time.Time) error {
 	return c.Conn.SetWriteDeadline(t)
 }
 
-// TestLazyDeadlines holds a lazyConn against what any net.Conn does, in both directions: calls wait until the deadline that
-// was asked for last, to the moment. The connections in turns are a bare one, which shows that the test asks for the right
-// thing, and lazy ones.
+// TestLazyDeadlines checks that a lazyConn behaves like any net.Conn, in both directions: a call blocks exactly until
+// the deadline that was set last. It also runs on a plain connection, to prove that the expectations are right.
 func TestLazyDeadlines(t *testing.T) {
 	type direction struct {
 		call func(net.Conn) error
@@ -39,7 +38,7 @@ func TestLazyDeadlines(t *testing.T) {
 	for _, test := range []struct {
 		name   string
 		before []time.Duration // deadlines set one after the other, from the start; 0: none
-		during []time.Duration // then while the call waits, a second after each other
+		during []time.Duration // deadlines set while the call blocks, one per second
 		want   time.Duration   // when the call ends
 	}{
 		{"one", []time.Duration{3 * time.Second}, nil, 3 * time.Second},
@@ -70,7 +69,7 @@ func TestLazyDeadlines(t *testing.T) {
 						if kind == "direct" {
 							_ = c.SetDeadline(time.Time{})
 						}
-						for round := range 3 { // the later ones begin with what the former ones left below
+						for round := range 3 { // later rounds inherit the underlying deadline
 							start := time.Now()
 							set := func(after time.Duration) {
 								at := start.Add(after)
@@ -105,7 +104,7 @@ func TestLazyDeadlines(t *testing.T) {
 	}
 }
 
-// TestLazyDeadlinesAreLazy counts what a busy connection, used as net/http uses it, changes below.
+// TestLazyDeadlinesAreLazy uses a busy connection as net/http does, and counts the underlying deadline changes.
 func TestLazyDeadlinesAreLazy(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, b := net.Pipe()

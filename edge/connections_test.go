@@ -34,7 +34,7 @@ func (n *testNode) open(t testing.TB, text string) net.Conn {
 
 const get = "GET /healthz HTTP/1.1\r\nHost: x\r\n\r\n"
 
-// answered tells the status of the next answer, or the error where the connection ends instead.
+// answered returns the status of the next response, or an error if the connection ends first.
 func answered(conn net.Conn) (int, error) {
 	_ = conn.SetReadDeadline(time.Now().Add(patience))
 	res, err := http.ReadResponse(bufio.NewReader(conn), nil)
@@ -45,7 +45,7 @@ func answered(conn net.Conn) (int, error) {
 	return res.StatusCode, res.Body.Close()
 }
 
-// connections waits until the metric of open connections is there.
+// connections waits until the metric of open connections equals want.
 func (n *testNode) connections(t testing.TB, want int) {
 	t.Helper()
 	line := fmt.Sprintf("\nshortline_http_connections %d\n", want)
@@ -57,7 +57,7 @@ func (n *testNode) connections(t testing.TB, want int) {
 	}
 }
 
-// Connections that are idle, or that never say anything, cost little and keep nobody away.
+// Idle and silent connections cost little and block no other client.
 func TestIdleConnections(t *testing.T) {
 	many := 400
 	if os.Getenv("SHORTLINE_TEST_LONG") == "1" {
@@ -127,7 +127,7 @@ func TestConnectionsAreBounded(t *testing.T) {
 	}
 }
 
-// Whoever sends a request a byte at a time, headers or body, is cut off, and others are answered meanwhile.
+// A client that sends its headers or body one byte at a time is disconnected. Others are served meanwhile.
 func TestSlowRequestsAreCutOff(t *testing.T) {
 	n := newTestNode(t, func(s *nodeSetup) {
 		s.edge = edge.Config{DetailsBytes: 32 << 20, Version: "test", HeaderTimeout: 300 * time.Millisecond,
@@ -168,7 +168,8 @@ func TestSlowRequestsAreCutOff(t *testing.T) {
 func TestOversizedHeadersAreRefused(t *testing.T) {
 	n := newTestNode(t)
 	conn := n.open(t, "")
-	_, _ = io.WriteString(conn, "GET /healthz HTTP/1.1\r\nHost: x\r\nX-Big: "+strings.Repeat("x", 64<<10)+"\r\n\r\n") // it may be cut off while it is sent
+	// The node may disconnect during this write.
+	_, _ = io.WriteString(conn, "GET /healthz HTTP/1.1\r\nHost: x\r\nX-Big: "+strings.Repeat("x", 64<<10)+"\r\n\r\n")
 	if status, err := answered(conn); err == nil && status != http.StatusRequestHeaderFieldsTooLarge {
 		t.Errorf("64 KiB of headers: %d", status)
 	}

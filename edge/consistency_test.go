@@ -57,8 +57,8 @@ func TestTokens(t *testing.T) {
 	}
 }
 
-// TestFeedStalls holds the feed up: what was written is durable but not in memory, and every level of consistency says so
-// in its own way until the feed goes on.
+// TestFeedStalls blocks the feed, so a write is durable but not in memory. Each consistency level shows that in its own
+// way until the feed resumes.
 func TestFeedStalls(t *testing.T) {
 	n := newTestNode(t, func(s *nodeSetup) { s.edge.SessionWait = 20 * time.Millisecond })
 	n.put(t, shortline.Store{ID: "a", Name: "A"})
@@ -69,7 +69,7 @@ func TestFeedStalls(t *testing.T) {
 		if got := n.get(t, read+"&consistency=eventual").want(t, 200).token(t); !got.Less(wrote) {
 			t.Errorf("%s: the token %v claims the write %v", read, got, wrote)
 		}
-		n.get(t, read+"&consistency=session").want(t, 200) // of no token
+		n.get(t, read+"&consistency=session").want(t, 200) // without a token
 		n.get(t, read, send).wantProblem(t, 503, "behind-token")
 		n.get(t, read+"&consistency=session", send).wantProblem(t, 503, "behind-token")
 		n.get(t, read+"&consistency=strong").wantProblem(t, 503, "behind-token")

@@ -15,13 +15,13 @@ import (
 	"github.com/shortline/shortline"
 )
 
-// consoleFiles is the map console as make console built it from edge/console/src: most files gzipped, so that they are sent as they
-// are and building the node needs no Node.
+// consoleFiles is the map console, which "make console" builds from edge/console/src. Most files are gzipped and
+// sent as they are. They are committed, so building the program needs no Node.js.
 //
 //go:embed console/dist
 var consoleFiles embed.FS
 
-// consoleTypes are the media types of the console's files, which must not depend on what the machine has in its tables.
+// consoleTypes are the media types of the console's files. They must not depend on the machine's MIME tables.
 var consoleTypes = map[string]string{
 	".html": "text/html; charset=utf-8",
 	".js":   "text/javascript; charset=utf-8",
@@ -102,7 +102,7 @@ func (s *Server) consoleRoutes() ([]route, error) {
 	}, nil
 }
 
-// consolePage serves a page that may load what this node serves and ask every region, and nothing else.
+// consolePage serves a page that may only load files from this node and connect to the regions.
 func (s *Server) consolePage(page *file) echo.HandlerFunc {
 	return func(c echo.Context) error {
 		h := c.Response().Header()
@@ -112,7 +112,7 @@ func (s *Server) consolePage(page *file) echo.HandlerFunc {
 		h.Set("Permissions-Policy", "geolocation=(self), camera=(), microphone=()")
 		h.Set("Cross-Origin-Opener-Policy", "same-origin")
 		h.Set("Referrer-Policy", "no-referrer")
-		return page.serve(c) // whatever parameters there are: trackers add some to links
+		return page.serve(c) // ignore parameters: trackers add some to links
 	}
 }
 
@@ -132,7 +132,7 @@ func (s *Server) connectSources(r *http.Request) string {
 			}
 		}
 	}
-	allow(s.ownURL(r)) // to some browsers 'self' does not mean WebSockets
+	allow(s.ownURL(r)) // in some browsers 'self' excludes WebSockets
 	v := s.steering.look()
 	for i := range v.Places {
 		for j := range v.Places[i].Nodes {
@@ -142,7 +142,7 @@ func (s *Server) connectSources(r *http.Request) string {
 	return strings.Join(sources, " ")
 }
 
-// plainHost tells whether a host and port can stand in a policy.
+// plainHost reports whether a host and port are safe to put in a policy.
 func plainHost(host string) bool {
 	return host != "" && len(host) <= 255 && strings.IndexFunc(host, func(r rune) bool {
 		return !(r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' ||

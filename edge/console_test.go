@@ -16,7 +16,8 @@ import (
 	"testing"
 )
 
-// TestConsoleIsBuilt compares the hash of the console's sources with the one noted when it was built, as scripts/hash.mjs makes it.
+// TestConsoleIsBuilt hashes the console's sources as scripts/hash.mjs does, and compares that with the hash recorded by
+// the build.
 func TestConsoleIsBuilt(t *testing.T) {
 	var names []string
 	for _, root := range []string{"index.html", "package-lock.json", "package.json", "scripts", "src", "till.html",

@@ -1,7 +1,11 @@
-// Package edge is the HTTP node: it answers from the memory that the change feed keeps up to date, hands writes to the
-// batcher, and says what it does in an OpenAPI document.
+// Package edge is the HTTP node. It answers reads from memory, which the change feed keeps current. It hands writes to
+// the batcher and describes its API in an OpenAPI document.
 //
-// It promises that nearby answers are exact, that a node which has started goes on answering reads from memory whatever
-// else is down, that bad input is named field by field, and that an answer never claims a write that is not durable. It
-// must not know which database it runs on: stores reach it through the contract of package replication.
+// It promises:
+//   - Nearby responses are exact.
+//   - A node that has started keeps answering reads from memory, whatever else is down.
+//   - Bad input is reported field by field.
+//   - A write is acknowledged only when it is durable.
+//
+// It must not know which database it runs on. Stores reach it through the contract of package replication.
 package edge

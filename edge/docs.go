@@ -18,7 +18,7 @@ import (
 //go:embed docs.js
 var docsScript []byte
 
-// exampleURL stands in the page where a visitor sees the node's own URL.
+// exampleURL is the page's placeholder for the node's own URL.
 const exampleURL = "https://shortline.example"
 
 const docsPolicy = "default-src 'none'; script-src 'self'; connect-src 'self'; style-src 'unsafe-inline'; " +

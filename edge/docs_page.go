@@ -18,7 +18,7 @@ import (
 //go:embed docs.html
 var pageTemplate string
 
-// page is the readable form of the document. It needs nothing from outside, and its script only to try calls.
+// page renders the document for people. It loads nothing external, and needs its script only to try calls.
 func (d *document) page() ([]byte, error) {
 	page, err := template.New("docs").Funcs(template.FuncMap{
 		"code": d.codeSpans, "members": d.members, "type": typeText, "json": indented,
@@ -77,8 +77,8 @@ type pageMember struct {
 	Schema   *huma.Schema
 }
 
-// members lists the properties of a schema: in the order of its Go type where it has a name, the required ones first
-// where it has none.
+// members lists the properties of a schema. A named schema keeps the order of its Go type. An unnamed one has its
+// required properties first.
 func (d *document) members(name string, s *huma.Schema) []pageMember {
 	order := slices.Concat(s.Required, slices.Sorted(maps.Keys(s.Properties)))
 	if t := d.Components.Schemas.TypeFromRef(schemaPrefix + name); t != nil {

@@ -23,7 +23,7 @@ import (
 // apiDocument is the service's OpenAPI document as a third party reads it.
 type apiDocument struct {
 	model *v3.Document
-	mu    sync.Mutex // held while check works, which is for one goroutine at a time
+	mu    sync.Mutex // guards check, which is not safe for concurrent use
 	check validator.Validator
 	valid func() (bool, []*invalid.ValidationError) // whether it is valid OpenAPI
 }
@@ -33,7 +33,8 @@ var (
 	documents   = map[string]*apiDocument{} // guarded by documentsMu; by text
 )
 
-// readDocument takes the document that the node serves. Nodes of one kind share one, because compiling its schemas is slow.
+// readDocument fetches the node's document. Nodes with the same document share it, because compiling its schemas is
+// slow.
 func readDocument(t testing.TB, n *testNode) *apiDocument {
 	t.Helper()
 	text := n.with(t, n.plain, http.MethodGet, "/openapi.json", "").want(t, http.StatusOK).body
@@ -53,9 +54,9 @@ func readDocument(t testing.TB, n *testNode) *apiDocument {
 	check, errs := validator.NewValidator(doc, config.WithFormatAssertions(), config.WithStrictMode(),
 		config.WithStrictIgnoredHeadersExtra("Access-Control-Allow-Origin", "Access-Control-Expose-Headers",
 			"X-Content-Type-Options", "Strict-Transport-Security", "RateLimit", "RateLimit-Policy",
-			// Problems may have these too. faults holds successes to them.
+			// Problems may have these headers too. faults checks them on successes.
 			"Shortline-Token", "Shortline-Nearest-Region", "Shortline-Nearest-Url", "Shortline-Relayed"),
-		config.WithBodyDecoder("application/x-ndjson", asText), // it takes them for JSON
+		config.WithBodyDecoder("application/x-ndjson", asText), // the validator would parse it as JSON
 		// The schemas refuse unknown members themselves. Strict mode misreads a reference that has a description.
 		config.WithStrictIgnorePaths("$.body.**"))
 	if len(errs) > 0 {
@@ -82,7 +83,7 @@ func closed(t testing.TB, text []byte) []byte {
 	return text
 }
 
-// leftOutByFields tells whether all that is wrong is that stores lack members, as fields= asks for.
+// leftOutByFields reports whether the only fault is that stores lack members, as fields= requests.
 func leftOutByFields(e *invalid.ValidationError) bool {
 	for _, s := range e.SchemaValidationErrors {
 		if strings.ReplaceAll(s.KeywordLocation, "/$ref", "") != "/properties/stores/items/required" {
@@ -92,7 +93,7 @@ func leftOutByFields(e *invalid.ValidationError) bool {
 	return len(e.SchemaValidationErrors) > 0
 }
 
-// operation finds what the document says of a call; nil where it says nothing.
+// operation returns the document's entry for a call, or nil.
 func (d *apiDocument) operation(method, path string) *v3.Operation {
 	for pair := d.model.Paths.PathItems.First(); pair != nil; pair = pair.Next() {
 		if matchPath(pair.Key(), path) {
@@ -109,8 +110,8 @@ func matchPath(template, path string) bool {
 	return slices.EqualFunc(want, got, func(w, g string) bool { return w == g || strings.HasPrefix(w, "{") && g != "" })
 }
 
-// checkedTransport holds every exchange with the public port against the document: every answer, and every request that
-// the service took for a good one.
+// checkedTransport validates traffic on the public port against the document: every response, and every request that
+// the service accepted.
 type checkedTransport struct {
 	t    testing.TB
 	node *testNode
@@ -119,10 +120,10 @@ type checkedTransport struct {
 	doc  *apiDocument
 }
 
-// lenient is the key of a context whose request is not held against the document, though the service takes it.
+// lenient is a context key that exempts an accepted request from validation.
 type lenient struct{}
 
-// lenientRequest stands among the headers of a request that the document does not allow, but the service lets pass.
+// lenientRequest is a pseudo-header for a request that the service accepts although the document forbids it.
 const lenientRequest = "lenient"
 
 func (c *checkedTransport) RoundTrip(req *http.Request) (*http.Response, error) {
@@ -156,10 +157,10 @@ func (c *checkedTransport) RoundTrip(req *http.Request) (*http.Response, error) 
 	return res, nil
 }
 
-// faults tells in what an exchange differs from the document.
+// faults lists how an exchange differs from the document.
 func (d *apiDocument) faults(req *http.Request, sent []byte, res *http.Response, got []byte) []string {
 	method := req.Method
-	if method == http.MethodHead { // the document says it once, for GET
+	if method == http.MethodHead { // the document describes only GET
 		method, got = http.MethodGet, nil
 	}
 	op := d.operation(method, req.URL.Path)
@@ -194,7 +195,7 @@ func (d *apiDocument) faults(req *http.Request, sent []byte, res *http.Response,
 	if declared == nil {
 		return append(all, fmt.Sprintf("the status %d is not in it", res.StatusCode))
 	}
-	for name := range res.Header { // our own headers are promised
+	for name := range res.Header { // our own headers must be documented
 		if declared.Headers == nil || declared.Headers.GetOrZero(name) == nil {
 			if strings.HasPrefix(name, "Shortline-") && res.StatusCode < 400 || name == "X-Request-Id" ||
 				name == "Shortline-Region" {

@@ -2,10 +2,11 @@ package edge
 
 import "context"
 
-// LearnHabits learns at once what is usual at the stores, which Run does now and then.
+// LearnHabits learns the stores' habits at once. Run does that periodically.
 func (s *Server) LearnHabits(ctx context.Context) error { return s.learnDue(ctx) }
 
-// AgeLines tells live clients at once of waits that have changed with time, which Run does every ten seconds, and of how many.
+// AgeLines publishes at once the waits that time has changed, and returns their number. Run does that every ten
+// seconds.
 func (s *Server) AgeLines() int { return s.live.age(context.Background()) }
 
 // CallExample is an entry of openapi_examples.json.

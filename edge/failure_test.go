@@ -61,7 +61,7 @@ func TestReadsWithoutDatabase(t *testing.T) {
 	n.get(t, n.admin+"/readyz").want(t, 200)
 }
 
-// writes are one of each call that writes.
+// writes has one request for each route that writes.
 var writes = []struct{ method, path, body, contentType string }{
 	{"PUT", "/v1/stores/new", `{"name":"x","lat":1,"lng":1}`, "application/json"},
 	{"DELETE", "/v1/stores/a", "", "application/json"},
@@ -121,7 +121,7 @@ func TestOutcomeUnknown(t *testing.T) {
 	})
 }
 
-// TestWriteHold holds a commit up for longer than writes may wait.
+// TestWriteHold blocks a commit for longer than writes may wait.
 func TestWriteHold(t *testing.T) {
 	n := newTestNode(t, func(s *nodeSetup) { s.edge.WriteHold = 30 * time.Millisecond })
 	n.clock.advance(time.Hour)
@@ -138,7 +138,7 @@ func TestWriteHold(t *testing.T) {
 	}
 	n.store.before.set(nil)
 	close(gate.open)
-	for { // the node's own patience is short here, so the first tries may be too early
+	for { // the node's timeout is short here, so the first attempts may fail
 		rep := n.write(t, "POST", "/v1/stores/a/queue", `{"delta":1}`, key)
 		if rep.status != http.StatusOK {
 			continue
@@ -207,7 +207,7 @@ func TestNotReady(t *testing.T) {
 	n.get(t, n.admin+"/readyz").want(t, 200)
 }
 
-// TestShutdown ends a node while a write is under way: that one is answered, nobody new gets in, and Run returns nil.
+// TestShutdown stops a node during a write. The write is answered, new connections are refused, and Run returns nil.
 func TestShutdown(t *testing.T) {
 	n := newTestNode(t)
 	gate := newGate()
@@ -244,7 +244,7 @@ func refused(base string) {
 	}
 }
 
-// TestShutdownTimeout has a request that does not finish: it is cut off, and Run returns nil all the same.
+// TestShutdownTimeout has a request that does not finish. It is aborted, and Run still returns nil.
 func TestShutdownTimeout(t *testing.T) {
 	n := newTestNode(t, func(s *nodeSetup) { s.edge.ShutdownTimeout = 10 * time.Millisecond })
 	gate := newGate()
@@ -280,7 +280,7 @@ func TestListenerFails(t *testing.T) {
 	}
 }
 
-// TestPanic lets the store panic: the client learns nothing of it, and the node goes on.
+// TestPanic makes the store panic. The client gets no details, and the node keeps running.
 func TestPanic(t *testing.T) {
 	n := newTestNode(t)
 	n.put(t, shortline.Store{ID: "a", Name: "A"})
@@ -298,7 +298,7 @@ func TestPanic(t *testing.T) {
 	}
 }
 
-// TestSlowImport sends rows one by one and waits in between until those before are served.
+// TestSlowImport sends rows one by one, and pauses until the earlier ones can be read.
 func TestSlowImport(t *testing.T) {
 	for _, accept := range []string{"identity", "gzip"} {
 		t.Run(accept, func(t *testing.T) {
@@ -355,7 +355,7 @@ func TestSlowImport(t *testing.T) {
 	})
 }
 
-// deadlines counts how often the time of a request is moved on.
+// deadlines counts how often a request's deadline is extended.
 type deadlines struct {
 	*httptest.ResponseRecorder
 	read, write int
@@ -364,7 +364,7 @@ type deadlines struct {
 func (d *deadlines) SetReadDeadline(time.Time) error  { d.read++; return nil }
 func (d *deadlines) SetWriteDeadline(time.Time) error { d.write++; return nil }
 
-// TestImportMovesDeadlines has few rows arrive one by one: each of them shows that the sender is alive.
+// TestImportMovesDeadlines sends a few rows one by one. Each must count as a sign of life.
 func TestImportMovesDeadlines(t *testing.T) {
 	n := newTestNode(t)
 	var rows []io.Reader

@@ -18,13 +18,13 @@ import (
 //go:embed shortline.js
 var module []byte
 
-// file is a file that the node carries with it: of the console, the documentation, the client for browsers.
+// file is a built-in file of the console, the documentation or the browser client.
 type file struct {
 	contentType string
 	cache       string // Cache-Control
 	policy      string // Content-Security-Policy; empty: none
 	body        []byte
-	gzipped     bool // body is
+	gzipped     bool // whether body is gzipped
 	tag         string
 }
 
@@ -33,7 +33,7 @@ func newFile(contentType, cache string, body []byte) *file {
 	return &file{contentType: contentType, cache: cache, body: body, tag: fmt.Sprintf("%x", hash[:8])}
 }
 
-// serve answers with the file, or with 304 where the client has it.
+// serve responds with the file, or with 304 if the client has it.
 func (f *file) serve(c echo.Context) error {
 	r, h := c.Request(), c.Response().Header()
 	sameForAllOrigins(h)
@@ -69,8 +69,8 @@ func (f *file) serve(c echo.Context) error {
 	return c.Stream(http.StatusOK, f.contentType, body)
 }
 
-// etagMatches tells whether an If-None-Match header covers the tag; the comparison is the weak one, and a tag of the
-// compressed form counts as well.
+// etagMatches reports whether an If-None-Match header matches the tag, by weak comparison. The tag of the compressed
+// form also matches.
 func etagMatches(header, tag string) bool {
 	if strings.TrimSpace(header) == "*" {
 		return true

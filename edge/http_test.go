@@ -87,7 +87,8 @@ func TestGzip(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			cut := func(b []byte) string { s, _, _ := strings.Cut(string(b), `"as_of"`); return s } // the rest moves with time
+			// Everything from as_of on changes with time.
+			cut := func(b []byte) string { s, _, _ := strings.Cut(string(b), `"as_of"`); return s }
 			if cut(text) != cut(plain.body) || len(packed.body) >= len(plain.body) {
 				t.Errorf("%d bytes packed, %d not, and they are not the same", len(packed.body), len(plain.body))
 			}
@@ -156,7 +157,7 @@ func TestRequestID(t *testing.T) {
 	}
 }
 
-// TestEveryAnswer looks for the headers of every answer on answers of every kind, on both ports.
+// TestEveryAnswer checks the common headers on responses of every kind, on both ports.
 func TestEveryAnswer(t *testing.T) {
 	n := newTestNode(t)
 	n.put(t, shortline.Store{ID: "a", Name: "A"})
@@ -198,7 +199,7 @@ func TestEveryAnswer(t *testing.T) {
 	n.with(t, n.plain, "OPTIONS", "/v1/nearby", "").want(t, 204)
 }
 
-// TestRawRequests sends what no client library would, and wants an answer with a status below 500 to each.
+// TestRawRequests sends requests that no client library would. Each must get a status below 500.
 func TestRawRequests(t *testing.T) {
 	n := newTestNode(t)
 	for _, text := range []string{

@@ -7,7 +7,7 @@ import (
 	"github.com/shortline/shortline/geo"
 )
 
-// A table finds what was put in, among many that have the same hash or its neighbour's, and nothing else.
+// A table finds exactly the refs that were added, even among many equal or adjacent hashes.
 func TestIDTable(t *testing.T) {
 	for _, spread := range []uint32{1, 7, 1 << 10, 1<<32 - 1} {
 		rnd := rand.New(rand.NewPCG(1, uint64(spread)))
@@ -17,7 +17,7 @@ func TestIDTable(t *testing.T) {
 			t.Fatal("an empty table finds something")
 		}
 		for ref := range geo.Ref(2000) {
-			hash := ^rnd.Uint32N(spread) // the last ones: searches go on at the beginning
+			hash := ^rnd.Uint32N(spread) // the highest hashes, so that probes wrap around
 			hashes[ref] = hash
 			table.put(hash, ref)
 		}

@@ -11,7 +11,7 @@ import (
 	"github.com/shortline/shortline/storefile"
 )
 
-// importTypes are the media types of imports. Those without a format are told from the content.
+// importTypes are the media types of imports. An empty format is detected from the content.
 var importTypes = map[string]storefile.Format{
 	"text/csv":             storefile.CSV,
 	"application/x-ndjson": storefile.NDJSON,
@@ -26,7 +26,7 @@ var importTypes = map[string]storefile.Format{
 	"application/vnd.ms-excel": "", // what browsers on Windows call a CSV file
 }
 
-// parseImport reads how the body of an import is to be read.
+// parseImport returns the options for reading an import's body.
 func parseImport(r *http.Request) (storefile.Options, error) {
 	o := storefile.Options{Columns: map[string]string{}}
 	_, err := parameters(r.URL.RawQuery, []string{"map", "sheet", "id_from"}, "map", func(name, value string) error {
@@ -78,7 +78,7 @@ func knownField(parameter, field string) error {
 	return malformed(parameter, "%q is not a field; there are: %s", clip(field), strings.Join(storefile.Fields(), ", "))
 }
 
-// asParameters has advice that names flags of the command line name the parameters of the import instead.
+// asParameters rewrites advice so that it names query parameters instead of command line flags.
 var asParameters = strings.NewReplacer("--map ", "map=", "--sheet ", "sheet=", "--id-from ", "id_from=", "--map", "map",
 	"--sheet", "sheet", "--id-from", "id_from")
 

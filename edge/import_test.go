@@ -9,7 +9,7 @@ import (
 	"github.com/shortline/shortline/storefile"
 )
 
-// importSummary is what an import tells beside its counts.
+// importSummary is an import's response without its counts.
 type importSummary struct {
 	importAnswer
 	Format   string
@@ -23,7 +23,7 @@ type importSummary struct {
 	Noted int
 }
 
-// TestImportTellsFromTheContent sends files as people do who do not know of media types.
+// TestImportTellsFromTheContent sends files like a user who does not know media types.
 func TestImportTellsFromTheContent(t *testing.T) {
 	n := newTestNode(t)
 	const csv = "Filiale;Name;lat;lng;Hours;Colour\n7;Seven;52.5;13.4;Mon-Fri 9am-5pm;red\n" +

@@ -17,25 +17,26 @@ import (
 )
 
 const (
-	// insightPast is how much of the past profiles and forecasts are made of.
+	// insightPast is how much history profiles and forecasts use.
 	insightPast = 12 * 7 * 24 * time.Hour
-	// defaultForecastHours and busiestHours are what is answered where nothing is said.
+	// defaultForecastHours is the default length of a forecast. busiestHours is how many busiest hours the stats list.
 	defaultForecastHours = 12
 	busiestHours         = 10
-	// insightAge is how long an answer about the past may be kept; shared caches keep those to requests without a key only.
+	// insightAge is how long a response about history may be cached. Shared caches keep it only if the request had no
+	// key.
 	insightAge = "max-age=60"
 	aboutAge   = "May be kept for a minute, unless reads need a key"
-	// scoreEvery is how often a node replays the past of one more store, drawn at random, to score the forecasts.
+	// scoreEvery is how often a node replays the history of one random store to score the forecasts.
 	scoreEvery = 2 * time.Second
 )
 
-// Rollups reads the hourly sums of a store's queue; a replication.Store does.
+// Rollups reads the hourly sums of a store's queue. replication.Store implements it.
 type Rollups interface {
 	// Rollups returns the hours in [from, to) that have samples, in order of time.
 	Rollups(ctx context.Context, id shortline.StoreID, from, to time.Time) ([]shortline.Rollup, error)
 }
 
-// noPast is that of a node without a store.
+// noPast is the Rollups of a node without a database.
 type noPast struct{}
 
 // Rollups implements Rollups.
@@ -51,7 +52,7 @@ type StatsAnswer struct {
 	ServiceS float64           `json:"service_s" doc:"Mean seconds to serve one person that waits are computed with"`
 	Learned  bool              `json:"service_learned" doc:"Whether that is learned from the store's own reports; else it is given, or the default of 60 where too little is known"`
 	Samples  int               `json:"samples" minimum:"0" doc:"Reports that all this is made of"`
-	// All hours of the week that are known, each counting the same.
+	// These cover all known hours of the week, with equal weight.
 	MeanLength *float64   `json:"mean_length" nullable:"true" doc:"Mean length over the known hours; null if there are none"`
 	MeanWaitS  *int       `json:"mean_wait_s" nullable:"true" doc:"Mean wait over those hours, in seconds"`
 	P90WaitS   *int       `json:"p90_wait_s" nullable:"true" doc:"Nine of ten waits are shorter"`
@@ -86,7 +87,7 @@ func weekHour(p *insight.Profile, slot insight.Slot, serviceS float64, open *boo
 func tenth(v float64) float64 { return math.Round(v*10) / 10 }
 func seconds(v float64) int   { return int(math.Round(v)) }
 
-// past is what every call about a store's past begins with, after its parameters were read.
+// past is the data that every request about a store's history starts from.
 type past struct {
 	id      shortline.StoreID
 	pos     position
@@ -124,7 +125,7 @@ func (s *Server) readPast(c echo.Context, level consistency) (past, error) {
 	return p, nil
 }
 
-// clock is the store's own, and its name; UTC where it gave none.
+// clock returns the store's time zone and its name, or UTC if it is unknown.
 func (a *attrs) clock() (*time.Location, string) {
 	if a.loc == nil {
 		return time.UTC, "UTC"
@@ -132,7 +133,7 @@ func (a *attrs) clock() (*time.Location, string) {
 	return a.loc, a.loc.String()
 }
 
-// waitClock is the store's own clock, UTC where it gave none.
+// waitClock returns the store's time zone, or UTC if it is unknown.
 func (a *attrs) waitClock() *time.Location {
 	loc, _ := a.clock()
 	return loc
@@ -176,7 +177,7 @@ type ForecastAnswer struct {
 	Hours    []ForecastHour    `json:"hours" doc:"The hours after the current one"`
 }
 
-// ForecastHour is what is expected of one hour.
+// ForecastHour is the forecast for one hour.
 type ForecastHour struct {
 	At        time.Time `json:"at" doc:"Beginning of the hour"`
 	Length    float64   `json:"length" minimum:"0" doc:"Expected mean length"`
@@ -228,8 +229,8 @@ func (s *Server) getForecast(c echo.Context) error {
 	return s.answer(c, http.StatusOK, p.pos.token, &a)
 }
 
-// forecastHour tells of an hour what searches tell of its middle, though the store may be closed then. f is what the store's past alone says: it stands
-// where nobody knows yet what is usual.
+// forecastHour returns what a search would say for the middle of the hour, even if the store is closed then. f is the
+// forecast from history alone. It is used unchanged while the store has no habit.
 func (sl *slot) forecastHour(a *attrs, q liveQueue, f insight.Forecast) ForecastHour {
 	middle := f.At.Add(time.Hour / 2)
 	service := q.serviceS(a)
@@ -281,9 +282,9 @@ func (s *Server) getAccuracy(c echo.Context) error {
 
 func thousandth(v float64) float64 { return math.Round(v*1000) / 1000 }
 
-// scoreOne scores the forecasts of one store, drawn at random, so that it costs the same however many there are. Those
-// of its last day are made anew from what was known before each hour, which needs no memory of what was said, and is the
-// same at every node.
+// scoreOne scores the forecasts of one random store, so the cost does not depend on the number of stores. It recomputes
+// the last day's forecasts from the data known before each hour. That needs no record of past forecasts and gives the
+// same result on every node.
 func (s *Server) scoreOne(ctx context.Context) {
 	st := s.catalog.current.Load()
 	if st == nil {
@@ -307,8 +308,8 @@ func (s *Server) scoreOne(ctx context.Context) {
 	s.scores.Judge(rollups, loc, now.Add(-24*time.Hour), now)
 }
 
-// draw returns a store that has reported: the first one from a place drawn at random. ok is false where there is none within
-// some thousand places.
+// draw returns the first store with a report, starting at a random slot. ok is false if there is none within 16 pages
+// of slots.
 func (s *state) draw() (id shortline.StoreID, a *attrs, ok bool) {
 	pages := *s.pages.Load()
 	if len(pages) == 0 {

@@ -31,8 +31,8 @@ type statsAnswer struct {
 	Hours      []weekHour
 }
 
-// weeks reports the queue of store "a" for some weeks, twice an hour from 7 to 12 on its own clock: 8 people at nine o'clock, 2
-// else. The node's clock moves along and ends at the same hour of the week.
+// weeks reports the queue of store "a" for some weeks, twice an hour from 7 to 12 local time. The line has 8 people at
+// nine o'clock and 2 otherwise. The node's clock advances and ends at the same hour of the week.
 func (n *testNode) weeks(t *testing.T, weeks int) {
 	t.Helper()
 	loc, err := time.LoadLocation("America/New_York")
@@ -54,7 +54,7 @@ func (n *testNode) weeks(t *testing.T, weeks int) {
 	}
 }
 
-// learn has the node learn what is usual, and waits until it says so.
+// learn makes the node learn the usual lines, and waits until responses show them.
 func (n *testNode) learn(t *testing.T) {
 	t.Helper()
 	if err := n.server.LearnHabits(t.Context()); err != nil {
@@ -172,7 +172,7 @@ func TestForecastAndAccuracy(t *testing.T) {
 	}
 }
 
-// A forecast tells of an hour what a search tells of its middle.
+// The forecast for an hour equals a search for the middle of that hour.
 func TestForecastsTellWhatSearchesTell(t *testing.T) {
 	n := newTestNode(t)
 	n.put(t, shortline.Store{ID: "a", Name: "A", Lat: 10, Lng: 20, ServiceS: 45, Timezone: "America/New_York",

@@ -16,7 +16,7 @@ type KeyRequest struct {
 	Name   string              `json:"name" minLength:"1" maxLength:"200" doc:"Who or what the key is for"`
 	Scopes []shortline.Scope   `json:"scopes" minItems:"1" doc:"queue:write, stores:write, read, admin"`
 	Stores []shortline.StoreID `json:"stores,omitempty" maxItems:"1000" doc:"The stores that queue:write is for; all where absent"`
-	// ExpiresAt is when the key ends by itself.
+	// ExpiresAt is when the key expires.
 	ExpiresAt *time.Time `json:"expires_at,omitempty" doc:"When the key ends by itself; never where absent"`
 }
 
@@ -25,7 +25,7 @@ type RotateRequest struct {
 	OverlapS int `json:"overlap_s,omitempty" minimum:"0" maximum:"7776000" doc:"For how many seconds the old key goes on; at most 90 days" default:"86400"`
 }
 
-// NewKeyAnswer is a key just made; its secret form is shown here and never again.
+// NewKeyAnswer is a new key. Its secret is shown here and never again.
 type NewKeyAnswer struct {
 	shortline.Key
 	Secret string `json:"key" doc:"Send it as: Authorization: Bearer KEY. It is not kept and cannot be shown again"`
@@ -88,7 +88,7 @@ func (s *Server) withKey(visible keyFilter, next func(echo.Context, *shortline.K
 	})
 }
 
-// rotateKey makes a key with the same rights and sets an end for the known one, in one transaction.
+// rotateKey creates a key with the same rights and sets an expiry for the old one, in one transaction.
 func (s *Server) rotateKey(c echo.Context, known *shortline.Key) error {
 	r := c.Request()
 	in := RotateRequest{OverlapS: 86400}
@@ -108,7 +108,7 @@ func (s *Server) rotateKey(c echo.Context, known *shortline.Key) error {
 		return err
 	}
 	old, end := *known, s.now().UTC().Truncate(time.Second).Add(time.Duration(in.OverlapS)*time.Second)
-	if old.ExpiresAt != nil { // the successor lives as long as the old one would have from its beginning
+	if old.ExpiresAt != nil { // the successor gets the old key's full lifetime
 		life := s.now().UTC().Truncate(time.Second).Add(old.ExpiresAt.Sub(old.CreatedAt))
 		key.ExpiresAt = &life
 	}
@@ -132,7 +132,7 @@ func (s *Server) listKeys(c echo.Context) error {
 	return s.answer(c, http.StatusOK, "", KeysAnswer{Keys: st.listKeys(anyKey)})
 }
 
-// revokeKey ends a key for good. A key that was revoked before stays as it is.
+// revokeKey ends a key permanently. A key that is already revoked does not change.
 func (s *Server) revokeKey(c echo.Context, known *shortline.Key) error {
 	r := c.Request()
 	if err := checkUntagged(r.Header); err != nil {

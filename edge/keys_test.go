@@ -94,7 +94,7 @@ func TestKeys(t *testing.T) {
 	}
 }
 
-// TestScopes asks every call for which a key is needed with every kind of key.
+// TestScopes tries every kind of key on every route that needs one.
 func TestScopes(t *testing.T) {
 	n := newTestNode(t, func(s *nodeSetup) { s.edge.RequireKeyForReads = true })
 	n.put(t, shortline.Store{ID: "a", Name: "A"})

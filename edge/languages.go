@@ -66,7 +66,7 @@ func (l *languages) best(wishes ...string) phrases {
 	return l.english
 }
 
-// Say returns a phrase as plain text. values are placeholders and what to put there, in turn.
+// Say returns a phrase as plain text. values are pairs of a placeholder and its replacement.
 func (p phrases) Say(phrase string, values ...string) string {
 	text := p.texts[phrase]
 	for i := 0; i+1 < len(values); i += 2 {

@@ -11,8 +11,8 @@ import (
 	"github.com/shortline/shortline"
 )
 
-// What is learned of a store's pace is what every wait of it is computed with, wherever that is told; it is shown as learned, and
-// does not become a given one by being sent back.
+// Every response computes a store's wait from its learned service time. The value is marked as learned, and sending it
+// back does not make it a setting.
 func TestLearnedServiceTime(t *testing.T) {
 	n := newTestNode(t)
 	n.put(t, shortline.Store{ID: "a", Name: "A", Lat: 1, Lng: 1})
@@ -29,7 +29,7 @@ func TestLearnedServiceTime(t *testing.T) {
 	live.next(t)
 
 	var a queueAnswer
-	for _, id := range []string{"given", "a"} { // in turns one more and one less, ten seconds apart: 20 seconds a person
+	for _, id := range []string{"given", "a"} { // alternately +1 and -1, ten seconds apart: 20 s per person
 		n.report(t, id, `{"length":9}`)
 		for i := range 200 {
 			n.clock.advance(10 * time.Second)
@@ -39,7 +39,7 @@ func TestLearnedServiceTime(t *testing.T) {
 			}
 		}
 	}
-	const want = 240 // nine people at (200·10 + 20·60) / (100 + 20) s: drawn a little to the 60 s that is assumed at first
+	const want = 240 // nine people at (200·10 + 20·60) / (100 + 20) s, pulled slightly towards the 60 s prior
 	if *a.WaitS != want {
 		t.Errorf("the answer to a report says %d s, want %d", *a.WaitS, want)
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/shortline/shortline"
 )
 
-// Nobody's old number wins: three shops, of which two reported that nobody waits long ago.
+// A stale report does not win. Two of the three shops reported an empty line long ago.
 func TestOldReportsDoNotWin(t *testing.T) {
 	n := newTestNode(t)
 	for i, id := range []string{"hours", "weeks", "now", "never"} {
@@ -45,7 +45,7 @@ func TestOldReportsDoNotWin(t *testing.T) {
 	}
 }
 
-// The wait of who joins moves from the report to what is usual, and the range widens on the way.
+// As a report ages, the wait moves towards the usual one, and its range widens.
 func TestReportsAge(t *testing.T) {
 	n := newTestNode(t)
 	n.put(t, shortline.Store{ID: "a", Name: "A", Lat: 10, Lng: 20, ServiceS: 60, Timezone: "America/New_York"})
@@ -109,7 +109,7 @@ func TestClosedShopsHaveNoLine(t *testing.T) {
 	}
 }
 
-// What a shop says of itself holds, until it ends by itself or is taken back.
+// A shop's own statement holds until it expires or is withdrawn.
 func TestShopsSayMoreThanLengths(t *testing.T) {
 	n := newTestNode(t)
 	n.put(t, shortline.Store{
@@ -151,7 +151,7 @@ func TestShopsSayMoreThanLengths(t *testing.T) {
 		}
 	}
 	open(false)
-	n.report(t, "a", `{"length":1}`) // who counts heads need not know
+	n.report(t, "a", `{"length":1}`) // a head counter need not know of the closing
 	open(false)
 	n.clock.advance(2 * time.Hour)
 	n.report(t, "a", `{"length":1}`)
@@ -175,7 +175,7 @@ func TestShopsSayMoreThanLengths(t *testing.T) {
 	}
 }
 
-// Who watches a store hears of it as the report ages, a few times, and when it closes.
+// A follower gets a few updates as the report ages, and one when the store closes.
 func TestWatchersHearOfAgeingLines(t *testing.T) {
 	n := newTestNode(t)
 	n.put(t, shortline.Store{ID: "a", Name: "A", Lat: 10, Lng: 20, ServiceS: 60, Timezone: "America/New_York",

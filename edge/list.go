@@ -19,15 +19,16 @@ import (
 const (
 	defaultListed = 100
 	maxListed     = 1000
-	// maxListBytes is after how many bytes of stores a page ends, whatever its limit.
+	// maxListBytes ends a page after this many bytes of stores, whatever its limit.
 	maxListBytes = 4 << 20
-	// listOverlap is how much earlier than a list the changes begin that come after it: longer than a write takes, and than clocks differ.
+	// listOverlap is how far next_changed_since lies before the list's time. It is longer than a write takes, and
+	// longer than clock skew.
 	listOverlap = time.Minute
 )
 
-// Lister reads stores in the order of their ids; every replication.Source does.
+// Lister reads stores in id order. Every replication.Source implements it.
 type Lister interface {
-	// Snapshot is that of replication.Source.
+	// Snapshot is the same as in replication.Source.
 	Snapshot(ctx context.Context, after shortline.StoreID, limit int) ([]replication.Row, error)
 }
 
@@ -39,16 +40,16 @@ type ListAnswer struct {
 	AsOf    time.Time           `json:"as_of" doc:"The answer holds all that was committed up to then"`
 	// NextCursor leads to the next page.
 	NextCursor *string `json:"next_cursor" nullable:"true" doc:"Send it as cursor to get the next page; null on the last one"`
-	// NextChangedSince is a little before the answer.
+	// NextChangedSince is a little earlier than AsOf.
 	NextChangedSince time.Time `json:"next_changed_since" doc:"Send that of the first page as changed_since, next time, to get what changed after this list. Some stores may come again"`
 }
 
-// pick returns the first stores of the list after q.after, in the order of their ids, and one more than the limit where
-// there are more. It looks at every store in memory and keeps few.
+// pick returns the first matching stores after q.after, in id order. It returns one beyond the limit if there are more.
+// It scans every store in memory but keeps only a few.
 func (s *state) pick(q *listQuery) []*record {
 	var picked []*record
 	byID := func(a, b *record) int { return cmp.Compare(a.id, b.id) }
-	last := shortline.StoreID("") // no later one is needed; "": not known
+	last := shortline.StoreID("") // later ids are not needed; "" if unknown
 	keep := func() {
 		slices.SortFunc(picked, byID)
 		if len(picked) > q.limit {
@@ -80,7 +81,7 @@ func (t listText) appendTo(b []byte) []byte { return append(b, t...) }
 type listPage struct {
 	rows    []replication.Row
 	deleted []shortline.StoreID
-	last    shortline.StoreID // after which the next page begins; "": there is none
+	last    shortline.StoreID // the next page begins after this id; "" on the last page
 }
 
 // listAll reads a page of all stores from the database.
@@ -108,7 +109,7 @@ func (s *Server) listAll(ctx context.Context, q *listQuery) (listPage, error) {
 	}
 }
 
-// listSome finds a page of those that pass the filters in memory, and reads them from the database.
+// listSome filters the stores in memory, then reads one page of them from the database.
 func (s *Server) listSome(ctx context.Context, st *state, q *listQuery) (listPage, error) {
 	release, err := s.takeLongSearch(ctx)
 	if err != nil {
@@ -169,7 +170,7 @@ func (s *Server) listStores(c echo.Context) error {
 	return s.answer(c, http.StatusOK, pos.token, body)
 }
 
-// coverRows makes the token stand for rows that are newer than memory.
+// coverRows raises the token to cover rows that are newer than memory.
 func (s *Server) coverRows(ctx context.Context, pos *position, rows []replication.Row) error {
 	for i := range rows {
 		if _, rec, ok := pos.state.find(rows[i].Store.ID); !ok || rec.rev < rows[i].Rev {
@@ -179,7 +180,7 @@ func (s *Server) coverRows(ctx context.Context, pos *position, rows []replicatio
 	return nil
 }
 
-// writeList writes the page, and ends it early where the stores are long.
+// writeList encodes the page. It ends the page early at maxListBytes.
 func (s *Server) writeList(q *listQuery, page *listPage, pos *position) (listText, error) {
 	b := append(make([]byte, 0, 512*(1+len(page.rows))), `{"stores":[`...)
 	for i := range page.rows {
@@ -219,8 +220,8 @@ func (s *Server) writeList(q *listQuery, page *listPage, pos *position) (listTex
 	return append(append(b, ','), tail[1:]...), nil
 }
 
-// listed makes the store of a row what answers say of it: with what is learned and derived, marked as such. A time zone that
-// was given stays as it is, also if it is none that clocks keep: so the store can be imported again unchanged.
+// listed adds learned and derived values to a row's store, and marks them as such. A given time zone stays, even if no
+// clock follows it, so that the store can be imported again unchanged.
 func listed(row *replication.Row) {
 	st := &row.Store
 	if st.ServiceS == 0 && row.Queue != nil && row.Queue.LearnedS > 0 {

@@ -18,7 +18,7 @@ import (
 
 var listParameters = []string{"brand", "tag", "bbox", "changed_since", "limit", "cursor", "consistency"}
 
-// listQuery is a GET /v1/stores as asked.
+// listQuery is the parsed query of GET /v1/stores.
 type listQuery struct {
 	brand  string // in lower case; empty: any
 	tags   []string
@@ -77,12 +77,12 @@ func (q *listQuery) set(name, value string) (err error) {
 	return err
 }
 
-// filtered tells whether some stores may not pass.
+// filtered reports whether the query has a filter.
 func (q *listQuery) filtered() bool {
 	return q.brand != "" || len(q.tags) > 0 || q.box != nil || q.change
 }
 
-// fingerprint tells lists apart that have other stores.
+// fingerprint distinguishes lists with different filters.
 func (q *listQuery) fingerprint() uint32 {
 	h := fnv.New32a()
 	parts := append([]string{q.brand, strconv.FormatBool(q.change), strconv.FormatInt(q.since, 10)}, q.tags...)
@@ -95,7 +95,7 @@ func (q *listQuery) fingerprint() uint32 {
 	return h.Sum32()
 }
 
-// cursor is the place after a store, in this list alone.
+// cursor returns the position after a store. It is valid only for this list.
 func (q *listQuery) cursor(id shortline.StoreID) string {
 	return base64.RawURLEncoding.EncodeToString(append(binary.LittleEndian.AppendUint32(nil, q.fingerprint()), id...))
 }
@@ -121,7 +121,7 @@ func (q *listQuery) passes(rec *record, watched int64) bool {
 		return false
 	}
 	a := rec.attrs
-	if a == nil { // what a store was that is gone, nobody knows
+	if a == nil { // the attributes of a deleted store are unknown
 		return true
 	}
 	if q.brand != "" && a.brand != q.brand || q.box != nil && !q.box.contains(geo.Point{Lat: rec.lat, Lng: rec.lng}) {
@@ -135,8 +135,8 @@ func (q *listQuery) passes(rec *record, watched int64) bool {
 	return true
 }
 
-// changedSince tells whether the store may have changed at that time or later: of what was before the state was watched, nobody
-// knows when.
+// changedSince reports whether the store may have changed at or after since. The times of changes before the state was
+// watched are unknown.
 func (r *record) changedSince(since, watched int64) bool {
 	if r.changed == 0 {
 		return since < watched
@@ -158,8 +158,7 @@ func listParams() []*huma.Param {
 		{Name: "changed_since", In: "query", Schema: &huma.Schema{Type: huma.TypeString, Format: "date-time"},
 			Description: "Only stores whose own data changed at this time or later, and in `deleted` those that were " +
 				"deleted. Queues do not count. A node knows the changes since it started; " +
-				"of an earlier time it lists " +
-				"every store. " +
+				"of an earlier time it lists every store. " +
 				"With more filters a store that does not pass them any more is not named"},
 		{Name: "limit", In: "query", Description: "How many stores a page has at most; it may have fewer",
 			Schema: &huma.Schema{

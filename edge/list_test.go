@@ -101,7 +101,8 @@ func TestListPages(t *testing.T) {
 	}
 }
 
-// TestListWhileOthersWrite lists slowly while stores come, go, move and change: those that stay come exactly once.
+// TestListWhileOthersWrite lists slowly while stores are added, deleted, moved and changed. Each store that stays must
+// appear exactly once.
 func TestListWhileOthersWrite(t *testing.T) {
 	n := newTestNode(t)
 	stores := listedStores(120)
@@ -158,7 +159,7 @@ func TestListChangedSince(t *testing.T) {
 	if l := n.list(t, "changed_since", since, "brand", "bean"); !slices.Equal(l.ids(), []string{"b"}) {
 		t.Errorf("of one brand %v changed", l.ids())
 	}
-	// Of the time before the node began to watch nobody knows.
+	// Change times from before the node began to watch are unknown.
 	if l := n.list(t, "changed_since", "2020-01-01T00:00:00+01:00"); !slices.Equal(l.ids(),
 		[]string{"a", "b", "c", "e"}) {
 		t.Errorf("for ever changed are %v", l.ids())
@@ -196,7 +197,7 @@ func TestListRefuses(t *testing.T) {
 	closed.get(t, "/v1/stores", bearer(closed.key)).want(t, 200)
 }
 
-// TestListComesBack imports what was listed, as it was: nothing changes.
+// TestListComesBack imports an unmodified list. Nothing may change.
 func TestListComesBack(t *testing.T) {
 	n := newTestNode(t)
 	n.load(t,

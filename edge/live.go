@@ -21,25 +21,27 @@ import (
 	"github.com/shortline/shortline/replication"
 )
 
-// LiveConfig bounds live updates. Its zero value works; of the limits, a negative one is none.
+// LiveConfig bounds live updates. Its zero value works, and defaults are in parentheses. A negative limit means no
+// limit.
 type LiveConfig struct {
-	// Connections bounds those of this node (four fifths of the files that the process may open), PerAddress those from one
-	// IP address, of IPv6 from one /64 (1,000; connections from loopback, where a proxy stands, only count if it is set), and
-	// PerKey those with one API key (10,000).
+	// Connections bounds this node's live connections (four fifths of the open file limit). PerAddress bounds those
+	// from one IPv4 address or IPv6 /64 (1,000). Loopback, where a proxy may run, counts only if PerAddress is set.
+	// PerKey bounds those with one API key (10,000).
 	Connections, PerAddress, PerKey int
 	// Stores bounds how many stores one connection may follow (1,000).
 	Stores int
-	// Messages is how many messages a second a client may send for long (10); ten times as many may come at once.
+	// Messages is the sustained number of messages per second that a client may send (10). A burst may be ten times
+	// that.
 	Messages int
-	// Origins are the origins whose pages may connect, such as https://example.org; empty: all. What is served is public, and
-	// a browser sends no credentials of its own accord.
+	// Origins are the origins whose pages may connect, such as https://example.org. Empty allows all: the data is
+	// public, and a browser sends no credentials by itself.
 	Origins []string
-	// PingEvery is how often each WebSocket is asked for a sign of life (30 s); one that gives none for twice that is closed.
+	// PingEvery is the ping interval of each WebSocket (30 s). One that is silent for 2.5 intervals is closed.
 	PingEvery time.Duration
-	// StallAfter is how long a client may take nothing of what is sent to it (60 s). Then it is cut off.
+	// StallAfter is how long a client may stop reading before it is disconnected (60 s).
 	StallAfter time.Duration
-	// Drain is the time over which connections are asked to go elsewhere when this node stops (20 s). It takes less where
-	// there are few.
+	// Drain is the period over which a stopping node asks its connections to go elsewhere (20 s). It is shorter with
+	// few connections.
 	Drain time.Duration
 }
 
@@ -77,51 +79,51 @@ type LiveRegion struct {
 	URL  string `json:"url" doc:"Its base URL"`
 }
 
-// Elsewhere tells which regions live clients may go to when this node stops, best first, this one left out. near is the
-// place that a client asked about, nil where it is not known. It must not block.
+// Elsewhere lists the other regions that live clients may go to when this node stops, best first. near is the location
+// that a client asked about, or nil if unknown. It must not block.
 type Elsewhere interface {
 	Elsewhere(near *geo.Point) []LiveRegion
 }
 
-// liveHub hands every change of a queue to those who follow the store. The catalog tells it what changed, after the change
-// can be read; what is sent is read from the catalog at the moment of sending. So nothing is sent that is not in memory, a
-// connection never sees a queue go back, and a slow one gets the newest value instead of all of them.
+// liveHub sends every change of a queue to the store's followers. The catalog notifies it once a change is readable.
+// The hub reads the value from the catalog at the moment of sending. So it sends only what is in memory, and a
+// connection never sees a queue go back in time. A slow connection gets only the newest value.
 //
-// The hub's work is spread over shards, each of which owns a part of the connections. Locks are taken in the order: a
-// shard's, then the hub's.
+// The work is spread over shards, and each shard owns some of the connections. The lock order is a shard's lock first,
+// then the hub's.
 type liveHub struct {
 	cfg       LiveConfig
 	catalog   *Catalog
 	details   *detailsCache
 	elsewhere Elsewhere
-	token     func() string // of what memory holds
+	token     func() string // the token of memory's position
 	region    string
 	now       func() time.Time
-	// catchUp waits a short while until memory holds what a token stands for. If that does not come about, what there is has
-	// to do: the rest follows as changes.
+	// catchUp waits briefly for memory to reach a token. After a timeout the current state is used, and the rest
+	// follows as changes.
 	catchUp func(replication.Token)
 	log     *slog.Logger
 	metrics *liveMetrics
 	shards  []*liveShard
-	wake    chan struct{} // one element: there is something to publish
-	ended   chan struct{} // closed when Run is about to return: conversations end
+	wake    chan struct{} // capacity 1; signals that there is something to publish
+	ended   chan struct{} // closed when Run is about to return; connections then end
 	talks   sync.WaitGroup
 
 	mu        sync.Mutex
 	topics    map[shortline.StoreID]*liveTopic // stores that somebody follows; guarded by mu
 	pending   []*liveTopic                     // changed, not published; each once; guarded by mu
 	moves     []storeMove                      // not published; guarded by mu
-	allMoved  bool                             // there were more than fit into moves; guarded by mu
-	lastAreas time.Time                        // when areas were last looked at; guarded by mu
+	allMoved  bool                             // moves has overflowed; guarded by mu
+	lastAreas time.Time                        // when areas were last checked; guarded by mu
 	open      int                              // connections; guarded by mu
-	areas     int                              // of them, those that follow an area; guarded by mu
+	areas     int                              // connections that follow an area; guarded by mu
 	byAddress map[netip.Addr]int               // guarded by mu
 	byKey     map[shortline.KeyID]int          // guarded by mu
 	running   bool                             // guarded by mu
 	next      int                              // shard of the next connection; guarded by mu
 }
 
-// maxMoves is how many moves of stores are remembered one by one; past it, every area is looked at anew.
+// maxMoves is how many store moves are tracked individually. Beyond it, every area is refreshed.
 const maxMoves = 16
 
 func newLiveHub(s *Server, elsewhere Elsewhere, r prometheus.Registerer) *liveHub {
@@ -141,8 +143,8 @@ func newLiveHub(s *Server, elsewhere Elsewhere, r prometheus.Registerer) *liveHu
 	return h
 }
 
-// Run publishes until ctx ends, then cuts off who is still connected, and returns nil when all goroutines of all
-// connections have ended.
+// Run publishes until ctx ends, then closes the remaining connections. It returns nil when all their goroutines have
+// ended.
 func (h *liveHub) Run(ctx context.Context) error {
 	h.mu.Lock()
 	h.running = true
@@ -168,7 +170,7 @@ func (h *liveHub) Run(ctx context.Context) error {
 	return err
 }
 
-// replaced is told that the catalog has another state: whatever anybody follows may have changed.
+// replaced is called when the catalog installs a new state. Every followed store may have changed.
 func (h *liveHub) replaced() {
 	h.mu.Lock()
 	for _, t := range h.topics {
@@ -179,7 +181,7 @@ func (h *liveHub) replaced() {
 	h.poke()
 }
 
-// changed is told of what one call of the feed changed. It does not keep c.
+// changed is called with the changes of one Apply call. It does not keep c.
 func (h *liveHub) changed(c *liveChanges) {
 	if len(c.stores) == 0 {
 		return
@@ -221,7 +223,7 @@ func (h *liveHub) poke() {
 	}
 }
 
-// publish marks what changed in the mailboxes of those who follow it, until ctx ends.
+// publish marks changes in their followers' mailboxes until ctx ends.
 func (h *liveHub) publish(ctx context.Context) {
 	var topics []*liveTopic
 	again := time.NewTimer(time.Hour)
@@ -250,11 +252,11 @@ func (h *liveHub) publish(ctx context.Context) {
 	}
 }
 
-// areaCost is about what it takes to look for the stores of one area.
+// areaCost is the approximate time to search one area.
 const areaCost = 4 * time.Microsecond
 
-// takeMoves hands over what areas are to be held against. While stores come in by the thousand, areas are not looked at all
-// the time: wait tells when to come again.
+// takeMoves returns the moves to check areas against. It throttles these checks, because stores may arrive by the
+// thousand. wait says when to call again.
 func (h *liveHub) takeMoves(now time.Time) (moves []storeMove, all bool, wait time.Duration) {
 	if len(h.moves) == 0 && !h.allMoved {
 		return nil, false, 0
@@ -268,7 +270,7 @@ func (h *liveHub) takeMoves(now time.Time) (moves []storeMove, all bool, wait ti
 	return moves, all, 0
 }
 
-// admit takes a place for a connection, or tells why there is none. The place is given back when the connection ends.
+// admit counts a connection against the limits, or returns why it cannot. The connection counts until it ends.
 func (h *liveHub) admit(c *liveConn) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -280,7 +282,8 @@ func (h *liveHub) admit(c *liveConn) error {
 		return &apiError{
 			kind: kindNotReady,
 			detail: fmt.Sprintf("this node has %d live connections, which is all that it takes; connect to another one",
-				h.open), retryAfter: 5 * time.Second,
+				h.open),
+			retryAfter: 5 * time.Second,
 		}
 	case h.limitsAddress(c.address) && h.byAddress[c.address] >= h.perAddress():
 		return tooMany("this address has %d live connections, which is the limit", h.perAddress())
@@ -312,7 +315,7 @@ func (h *liveHub) limitsAddress(a netip.Addr) bool {
 	return h.cfg.PerAddress > 0 || h.cfg.PerAddress == 0 && !a.IsLoopback()
 }
 
-// leave gives the place of a connection back.
+// leave undoes admit.
 func (h *liveHub) leave(c *liveConn) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -333,11 +336,11 @@ func (h *liveHub) connections() int {
 	return h.open
 }
 
-// drainRate is how many connections a second are asked to leave at least.
+// drainRate is the minimum number of connections per second that are asked to leave.
 const drainRate = 1000
 
-// drain asks every connection to go elsewhere, spread over some time, waits until they have gone, and ends those that
-// have not with the close code 1001. It returns when none is left, or when ctx ends.
+// drain gradually asks every connection to go elsewhere and waits for them to leave. It closes the rest with code 1001.
+// It returns when none is left or ctx ends.
 func (h *liveHub) drain(ctx context.Context) error {
 	n := h.connections()
 	if n == 0 {
@@ -363,7 +366,7 @@ func (h *liveHub) drain(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// move sends the reconnect message to every connection that there is now, in an order of chance, spread over some time.
+// move sends the reconnect message to every current connection, in random order, spread over time.
 func (h *liveHub) move(ctx context.Context, spread, within time.Duration) error {
 	var all []*liveConn
 	for _, s := range h.shards {
@@ -385,7 +388,7 @@ func (h *liveHub) move(ctx context.Context, spread, within time.Duration) error 
 	return nil
 }
 
-// emptied waits until no connection is left, and tells whether that came about in time.
+// emptied waits until no connection is left. It returns false on timeout.
 func (h *liveHub) emptied(ctx context.Context, limit time.Duration) bool {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
@@ -408,8 +411,8 @@ func pause(ctx context.Context, d time.Duration) error {
 	}
 }
 
-// MoveLive asks every live connection of this node to go elsewhere, spread over some time: for a region that is drained. Those
-// that stay are served on. It returns when all were asked.
+// MoveLive gradually asks every live connection of this node to go elsewhere, to drain a region. Connections that stay
+// are still served. It returns when all have been asked.
 func (s *Server) MoveLive(ctx context.Context, spread time.Duration) error {
 	return s.live.move(ctx, spread, max(time.Second, spread/10))
 }

@@ -8,17 +8,17 @@ import (
 	"github.com/shortline/shortline/geo"
 )
 
-// liveArea is a place whose nearest stores a connection follows, whichever they are at the moment.
+// liveArea is a location whose currently nearest stores a connection follows.
 type liveArea struct {
 	at      geo.Point
 	radius  geo.Metres
 	limit   int
-	bound   geo.Metres // a store farther away than this cannot change the set by coming
+	bound   geo.Metres // a new store beyond this distance cannot change the set
 	members []areaMember
-	dirty   bool // to be looked at anew
+	dirty   bool // needs a refresh
 	sent    bool
 	loading bool                // names are being loaded
-	loaded  []shortline.StoreID // whose names were loaded for the next snapshot, or could not be
+	loaded  []shortline.StoreID // stores whose names were fetched for the next snapshot, successfully or not
 }
 
 type areaMember struct {
@@ -38,7 +38,7 @@ func (a *liveArea) touched(moves []storeMove) bool {
 	return false
 }
 
-// search returns the stores of the area as they are.
+// search returns the current stores of the area.
 func (a *liveArea) search(st *state) []areaMember {
 	found := make([]areaMember, 0, a.limit)
 	a.bound = a.radius
@@ -57,8 +57,8 @@ func (a *liveArea) search(st *state) []areaMember {
 	return found
 }
 
-// refreshLocked looks the area up anew. If it has other stores than what the client was told, the connection follows those,
-// and they are written to b.
+// refreshLocked searches the area again. If the stores differ from those last sent, the connection follows the new set,
+// and a snapshot is appended to b.
 func (s *liveShard) refreshLocked(c *liveConn, b []byte) []byte {
 	a := c.extra.area
 	a.dirty = false
@@ -78,7 +78,7 @@ func (s *liveShard) refreshLocked(c *liveConn, b []byte) []byte {
 	}
 	for _, m := range now {
 		s.followLocked(c, m.id, followByArea)
-		c.cleanLocked(c.findLocked(m.id)) // what is sent now is as new as what is in the mailbox
+		c.cleanLocked(c.findLocked(m.id)) // the snapshot covers the pending change
 	}
 	a.members, a.sent = now, true
 	return c.appendMessage(b, c.appendArea)
@@ -96,7 +96,7 @@ func (c *liveConn) appendArea(b []byte) []byte {
 	first := true
 	for _, m := range a.members {
 		f := c.follows[c.findLocked(m.id)].topic.current(c.hub)
-		if f.record == nil { // deleted since the search; the area is looked at again
+		if f.record == nil { // deleted since the search; a refresh follows
 			continue
 		}
 		if !first {
@@ -112,8 +112,8 @@ func (c *liveConn) appendArea(b []byte) []byte {
 	return c.appendPosition(append(b, ']'))
 }
 
-// subscribeArea follows the nearest stores of a place, instead of those of the place before. It tells how many stores would
-// be too many; then nothing changes.
+// subscribeArea follows the nearest stores of a location and replaces any earlier area. If that would exceed the store
+// limit, it changes nothing and returns the excess.
 func (c *liveConn) subscribeArea(at geo.Point, radius geo.Metres, limit int) (over int) {
 	s := c.shard
 	s.mu.Lock()
@@ -135,14 +135,14 @@ func (c *liveConn) subscribeArea(at geo.Point, radius geo.Metres, limit int) (ov
 	if x.area != nil {
 		area.members = x.area.members
 	} else {
-		c.hub.countAreas(1) // before the search: what comes between is published
+		c.hub.countAreas(1) // before the search, so that no move in between is missed
 	}
 	x.area = area
 	s.enqueueLocked(c)
 	return 0
 }
 
-// unsubscribeArea gives up the stores that are followed because they are near.
+// unsubscribeArea stops following the area's stores.
 func (c *liveConn) unsubscribeArea() {
 	s := c.shard
 	s.mu.Lock()

@@ -21,7 +21,9 @@ import (
 // The page uses the module of one node, from another origin, and tells the test what it sees.
 const browserPage = `<!doctype html><meta charset="utf-8"><title>test</title><script type="module">
 let last = Promise.resolve();
-const tell = (kind, data) => { last = last.then(() => fetch("/told", { method: "POST", body: JSON.stringify({ kind, data }) })); };
+const tell = (kind, data) => {
+  last = last.then(() => fetch("/told", { method: "POST", body: JSON.stringify({ kind, data }) }));
+};
 window.onerror = (m) => tell("fault", String(m));
 window.onunhandledrejection = (e) => tell("fault", String(e.reason));
 const { Shortline, ShortlineProblem } = await import("HERE/shortline.js");
@@ -30,18 +32,24 @@ tell("server", s.server);
 const near = await s.nearby({ lat: 0, lng: 0, radius: "1km", tag: ["x", "y"] });
 tell("nearby", near.stores.map((x) => x.id));
 tell("queue", (await s.queue("a")).length);
-try { await s.queue("none"); } catch (e) { tell("problem", [e instanceof ShortlineProblem, e.status, e.type, e.passing]); }
-try { await s.nearby({ lat: 91, lng: 0 }); } catch (e) { tell("problem", [e instanceof ShortlineProblem, e.status, e.errors[0].field, e.passing]); }
+try { await s.queue("none"); }
+catch (e) { tell("problem", [e instanceof ShortlineProblem, e.status, e.type, e.passing]); }
+try { await s.nearby({ lat: 91, lng: 0 }); }
+catch (e) { tell("problem", [e instanceof ShortlineProblem, e.status, e.errors[0].field, e.passing]); }
 tell("set", (await s.setQueue("a", { delta: 1 })).length);
 const feed = new Shortline().live({ // the other node of this test has keys of its own
   stores: ["a", "none"], area: { lat: 0, lng: 0, radius: 1000, limit: 3 },
-  onSnapshot: (x) => { tell(x.area ? "area" : "snapshot", [x.server, x.region, x.stores.map((y) => y.id), x.missing]); tell("shows", x.stores.map((y) => y.length)); },
+  onSnapshot: (x) => {
+    tell(x.area ? "area" : "snapshot", [x.server, x.region, x.stores.map((y) => y.id), x.missing]);
+    tell("shows", x.stores.map((y) => y.length));
+  },
   onChange: (q) => tell("change", [q.id, q.length, q.wait_s]),
   onRemoved: (id) => tell("removed", id),
   onLost: (e) => tell("lost", e.message),
   onEnd: (e) => tell("end", e.message),
 });
-const bad = new Shortline({ server: "HERE", key: "sl_aaaaaaaaaaaaaaaa_nonsense" }).live({ stores: ["a"], onEnd: (e) => tell("refused", [e.status, bad === undefined]) });
+const bad = new Shortline({ server: "HERE", key: "sl_aaaaaaaaaaaaaaaa_nonsense" })
+  .live({ stores: ["a"], onEnd: (e) => tell("refused", [e.status, bad === undefined]) });
 </script>`
 
 func TestBrowserModule(t *testing.T) {
@@ -79,10 +87,10 @@ func TestBrowserModule(t *testing.T) {
 	var seen []string
 	want := func(kind, data string) {
 		t.Helper()
-		if kind == "refused" && slices.Contains(seen, kind+" "+data) { // it comes when it likes
+		if kind == "refused" && slices.Contains(seen, kind+" "+data) { // it may arrive at any time
 			return
 		}
-		end := time.After(3 * patience) // a browser takes its time to start
+		end := time.After(3 * patience) // a browser starts slowly
 		for {
 			select {
 			case x := <-all:
@@ -106,7 +114,7 @@ func TestBrowserModule(t *testing.T) {
 	want("set", "11")
 	want("area", fmt.Sprintf(`[%q,"local",["a"],[]]`, here.api))
 	want("snapshot", fmt.Sprintf(`[%q,"local",["a"],["none"]]`, here.api))
-	here.report(t, "a", `{"length":12,"observed_at":"2026-11-23T09:00:01Z"}`) // the test's clock stands
+	here.report(t, "a", `{"length":12,"observed_at":"2026-11-23T09:00:01Z"}`) // the test's clock is frozen
 	want("change", `["a",12,720]`)
 	want("refused", "[401,false]")
 	here.put(t, shortline.Store{ID: "none", Name: "N", Lat: 1})
@@ -115,7 +123,7 @@ func TestBrowserModule(t *testing.T) {
 	want("removed", `"none"`)
 	here.stop()
 	want("snapshot", fmt.Sprintf(`[%q,"local",["a"],["none"]]`, there.api))
-	want("shows", "[12]") // what that node has was reported before
+	want("shows", "[12]") // that node's report is older
 	there.report(t, "a", `{"length":21,"observed_at":"2026-11-23T09:00:02Z"}`)
 	want("change", `["a",21,1260]`)
 	if slices.ContainsFunc(seen, func(s string) bool {
@@ -128,7 +136,8 @@ func TestBrowserModule(t *testing.T) {
 	}
 }
 
-// needChromium returns the browser's path. Without one the test is skipped with a line on stderr, or fails where there must be one.
+// needChromium returns the browser's path. Without a browser it skips the test with a line on stderr, or fails it if a
+// browser is required.
 func needChromium(t *testing.T) string {
 	t.Helper()
 	for _, name := range []string{"chromium", "chromium-browser", "google-chrome"} {

@@ -18,7 +18,7 @@ import (
 	"github.com/shortline/shortline/geo"
 )
 
-// follow runs a Live of the Go client against nodes, and returns what it tells.
+// follow runs a Live of the Go client against nodes and returns its events.
 func follow(t *testing.T, server string, cfg client.LiveConfig, change ...func(
 	*client.Config,
 )) (events <-chan client.LiveEvent, ended <-chan error) {
@@ -73,8 +73,8 @@ func (t *to) Elsewhere(*geo.Point) []edge.LiveRegion {
 	return []edge.LiveRegion{{Name: "other", URL: t.url}}
 }
 
-// TestClientLive follows stores with the Go client while its node drains and stops: it is on the other node before the first one
-// is gone, and then has what that one has.
+// TestClientLive follows stores with the Go client while its node drains and stops. The client reaches the other node
+// before the first is gone, and then has that node's data.
 func TestClientLive(t *testing.T) {
 	there := newTestNode(t)
 	here := newTestNode(t, func(s *nodeSetup) { s.elsewhere = &to{there.api} })
@@ -95,7 +95,7 @@ func TestClientLive(t *testing.T) {
 		!e.Stores[0].Reported() {
 		t.Errorf("the snapshot is %+v", e)
 	}
-	here.report(t, "a", `{"length":11,"observed_at":"2026-11-23T09:00:01Z"}`) // the test's clock stands
+	here.report(t, "a", `{"length":11,"observed_at":"2026-11-23T09:00:01Z"}`) // the test's clock is frozen
 	await(t, events, "the change", func(e client.LiveEvent) bool {
 		return e.Kind == client.LiveChanged && e.Queue.Length == 11 && e.ID == "a"
 	})
@@ -107,7 +107,7 @@ func TestClientLive(t *testing.T) {
 		t.Errorf("it had no connection in between: %v", moved.Err)
 	} else if !moved.Area {
 		t.Errorf("the first snapshot there is %+v", moved)
-	} else if moved.Stores[0].Length != 11 { // what that node has was reported before
+	} else if moved.Stores[0].Length != 11 { // that node's report is older
 		t.Errorf("it went back to %+v", moved.Stores[0].Queue)
 	}
 	there.report(t, "a", `{"length":21,"observed_at":"2026-11-23T09:00:02Z"}`)
@@ -119,7 +119,7 @@ func TestClientLive(t *testing.T) {
 	}
 }
 
-// TestClientLiveReconnects begins before its node is there, and loses it without a word.
+// TestClientLiveReconnects starts the client before its node is reachable, then cuts the connection without warning.
 func TestClientLiveReconnects(t *testing.T) {
 	n := newTestNode(t)
 	n.put(t, shortline.Store{ID: "a", Name: "A"})
@@ -155,7 +155,7 @@ func TestClientLiveIsRefused(t *testing.T) {
 	}
 }
 
-// cutter passes connections on to a node, until it is cut.
+// cutter proxies connections to a node until it is cut.
 type cutter struct {
 	url   string
 	to    string

@@ -17,7 +17,7 @@ import (
 const (
 	closeNormal      = ws.StatusNormalClosure
 	closeGoingAway   = ws.StatusGoingAway               // this node is stopping: connect to another one
-	closeProtocol    = ws.StatusProtocolError           // what came is no WebSocket
+	closeProtocol    = ws.StatusProtocolError           // a WebSocket protocol violation
 	closeUnsupported = ws.StatusUnsupportedData         // a binary message
 	closeInvalidText = ws.StatusInvalidFramePayloadData // text that is not UTF-8
 	closePolicy      = ws.StatusPolicyViolation         // too many messages, or the key was revoked
@@ -28,30 +28,30 @@ const (
 const (
 	maxLiveMessage  = 16 << 10         // bytes of one message from a client
 	maxStoresAtOnce = 200              // stores named in one message
-	messageBurst    = 10               // seconds' worth of messages that may come at once
-	maxFlush        = 8 << 10          // bytes of queues in one write; what goes beyond waits for the next one
-	messageTime     = 10 * time.Second // for a message to arrive in once it has begun
-	closeLinger     = 2 * time.Second  // for the client to take the close frame and hang up
+	messageBurst    = 10               // burst size, in seconds' worth of messages
+	maxFlush        = 8 << 10          // bytes of queues in one write; the rest waits for the next
+	messageTime     = 10 * time.Second // time for a started message to complete
+	closeLinger     = 2 * time.Second  // time for the client to read the close frame and disconnect
 )
 
-// Why a connection ended: the label reason.
+// Reasons why a connection ended, for the metric label "reason".
 const (
 	endClient    = "client"    // it closed, or is gone
-	endStalled   = "stalled"   // it took nothing for too long
+	endStalled   = "stalled"   // it stopped reading for too long
 	endSilent    = "silent"    // it gave no sign of life
-	endProtocol  = "protocol"  // it does not speak WebSocket, or sends what is too large
+	endProtocol  = "protocol"  // it broke the protocol or sent too large a message
 	endFlood     = "flood"     // it sent too many messages
 	endKey       = "key"       // its API key was revoked
 	endDrained   = "drained"   // it was asked to go elsewhere, and did not
-	endShutdown  = "shutdown"  // it was cut off at the end
-	endHandshake = "handshake" // the answer to its request could not be sent
+	endShutdown  = "shutdown"  // it was closed at shutdown
+	endHandshake = "handshake" // the handshake response could not be sent
 )
 
 var endReasons = []string{
 	endClient, endStalled, endSilent, endProtocol, endFlood, endKey, endDrained, endShutdown, endHandshake,
 }
 
-// liveConn is one connection. It is made for being many: everything that most of them do not need hangs on extra.
+// liveConn is one connection. There are many, so rarely needed fields are in extra.
 type liveConn struct {
 	hub     *liveHub
 	shard   *liveShard
@@ -61,30 +61,30 @@ type liveConn struct {
 	only    shortline.StoreID // the one store that it may follow; "": any
 	sse     bool
 	plain   bool // server-sent events have no names
-	outside bool // the client is told no loopback address
+	outside bool // never send this client a loopback address
 
-	seen  atomic.Int64 // when something came last, in nanoseconds since 1970
-	began atomic.Int64 // when the message that is being read began; 0: none is
+	seen  atomic.Int64 // when data last arrived, in Unix nanoseconds
+	began atomic.Int64 // when the message being read began; 0 if there is none
 
 	// The rest is guarded by the shard's mu.
 	follows  []follow
-	extra    *liveExtra // nil: neither an area nor something to say
-	at       int32      // place among the shard's conns
-	dirty    int32      // follows that are
+	extra    *liveExtra // nil without an area or pending answers
+	at       int32      // index in the shard's conns
+	dirty    int32      // number of dirty follows
 	queued   bool       // in the shard's queue
 	writing  bool       // a goroutine writes what the kernel did not take at once
-	ping     bool       // is to be sent
-	closing  bool       // the last has been said
+	ping     bool       // a ping is due
+	closing  bool       // the last message has left the mailbox
 	ended    bool
 	nextPing int64
-	closeBy  int64  // when to hang up after the last was said; 0: not yet
+	closeBy  int64  // when to disconnect after the last message; 0 if not set
 	reason   string // why it is being closed
 }
 
 // follow is one store that a connection follows.
 type follow struct {
 	topic *liveTopic
-	at    uint32 // place among the topic's followers of the shard
+	at    uint32 // index in the topic's followers for this shard
 	flags followFlags
 }
 
@@ -103,12 +103,12 @@ type liveExtra struct {
 	taken   chan struct{} // closed when the answers have been taken; nil: nobody waits
 }
 
-// liveAnswer is something to say besides changes.
+// liveAnswer is an outgoing message other than a change.
 type liveAnswer struct {
 	text  []byte              // JSON, sent as it is
-	frame []byte              // a frame as it is
+	frame []byte              // a raw frame
 	ids   []shortline.StoreID // a snapshot of these is sent
-	close ws.StatusCode       // nothing is said after it
+	close ws.StatusCode       // nothing is sent after it
 	why   string
 }
 
@@ -136,7 +136,7 @@ func (c *liveConn) sayLocked(answers ...liveAnswer) {
 	c.shard.enqueueLocked(c)
 }
 
-// close says why it ends, and hangs up once the client has had the time to read it.
+// close sends the reason for closing, and disconnects once the client has had time to read it.
 func (c *liveConn) close(code ws.StatusCode, why, reason string) {
 	s := c.shard
 	s.mu.Lock()
@@ -148,7 +148,7 @@ func (c *liveConn) close(code ws.StatusCode, why, reason string) {
 	c.sayLocked(liveAnswer{close: code, why: why})
 }
 
-// end hangs up at once. Only the first reason counts.
+// end disconnects at once. Only the first reason counts.
 func (c *liveConn) end(reason string) {
 	s := c.shard
 	s.mu.Lock()
@@ -192,8 +192,8 @@ func (h *liveHub) countAreas(by int) {
 	h.mu.Unlock()
 }
 
-// awaitTaken waits until what was said has been taken out of the mailbox, or the connection has ended. So a client that
-// asks and does not read is not asked what more it wants.
+// awaitTaken waits until the answers have left the mailbox or the connection has ended. This is backpressure: the node
+// stops reading from a client that does not read.
 func (c *liveConn) awaitTaken() {
 	s := c.shard
 	s.mu.Lock()
@@ -209,8 +209,8 @@ func (c *liveConn) awaitTaken() {
 	<-taken
 }
 
-// subscribe follows stores by id, and sends how they are. It tells how many could not be followed because there would be too
-// many; then none is.
+// subscribe follows stores by id and sends their snapshot. If that would exceed the store limit, it follows none and
+// returns the excess.
 func (c *liveConn) subscribe(ids []shortline.StoreID) (over int) {
 	s := c.shard
 	s.mu.Lock()
@@ -235,12 +235,12 @@ func (c *liveConn) subscribe(ids []shortline.StoreID) (over int) {
 	return 0
 }
 
-// findLocked returns the place of a store among the follows, or -1.
+// findLocked returns the index of a store in follows, or -1.
 func (c *liveConn) findLocked(id shortline.StoreID) int {
 	return slices.IndexFunc(c.follows, func(f follow) bool { return f.topic.id == id })
 }
 
-// unsubscribe gives up stores that were named; all of them where ids is nil.
+// unsubscribe stops following stores by id. If ids is nil, it drops all that are followed by id.
 func (c *liveConn) unsubscribe(ids []shortline.StoreID) {
 	s := c.shard
 	s.mu.Lock()
@@ -254,7 +254,7 @@ func (c *liveConn) unsubscribe(ids []shortline.StoreID) {
 	}
 }
 
-// appendSnapshot writes the stores with these ids as they are; those that do not exist are told apart.
+// appendSnapshot writes the current state of these stores. It lists those that do not exist separately.
 func (c *liveConn) appendSnapshot(b []byte, ids []shortline.StoreID) []byte {
 	b = append(b, `{"event":"subscribed","stores":[`...)
 	var missing []shortline.StoreID
@@ -291,7 +291,7 @@ func (c *liveConn) appendSnapshot(b []byte, ids []shortline.StoreID) []byte {
 	return c.appendPosition(b)
 }
 
-// appendPosition ends a snapshot with the place in history that it stands for.
+// appendPosition ends a snapshot with its region and token.
 func (c *liveConn) appendPosition(b []byte) []byte {
 	b = append(append(b, `,"region":"`...), c.hub.region...)
 	return append(append(append(b, `","token":"`...), c.hub.token()...), `"}`...)
@@ -325,7 +325,7 @@ func (c *liveConn) sendReconnect(within time.Duration) {
 	c.sayLocked(liveAnswer{text: append(b, '}')})
 }
 
-// read returns what the client sends. Every byte is a sign of life, and the first one after a message begins another.
+// read reads from the client. Every byte is a sign of life. The first byte after a message starts the next one.
 func (c *liveConn) read(b []byte) (int, error) {
 	n, err := c.wire.read(b)
 	if n > 0 {
@@ -336,7 +336,7 @@ func (c *liveConn) read(b []byte) (int, error) {
 	return n, err
 }
 
-// discard throws away what still comes, until the client hangs up, or the sweep does for it, or it is too much.
+// discard drops further input until the client disconnects, the sweep closes the connection, or too much arrives.
 func (c *liveConn) discard() {
 	var b [512]byte
 	for range 2048 {
@@ -347,7 +347,7 @@ func (c *liveConn) discard() {
 	c.end(endClient)
 }
 
-// refuse tells the client what is wrong with its message; the connection goes on.
+// refuse tells the client what is wrong with its message. The connection stays open.
 func (c *liveConn) refuse(err error) {
 	problem := asAPIError(err)
 	if problem.kind.status >= 500 {
@@ -357,7 +357,7 @@ func (c *liveConn) refuse(err error) {
 		Event string `json:"event"`
 		Problem
 	}{"error", problem.problem()})
-	if err == nil { // it has nothing that cannot be written
+	if err == nil { // this type always marshals
 		c.say(liveAnswer{text: text})
 	}
 }

@@ -10,9 +10,9 @@ import (
 	"github.com/gobwas/ws"
 )
 
-// FuzzLiveReader feeds anything to what reads frames, in pieces of any size: it must end with a fault that has a close code
-// that may be sent, or with the end of the input; hold no more than a message; and hand over nothing but valid text. What
-// it hands over must not depend on how the bytes came.
+// FuzzLiveReader feeds arbitrary bytes to the frame reader, in pieces of any size. The reader must stop at the end of
+// input or with a fault whose close code may be sent. It must buffer at most one message and return only valid text.
+// Its output must not depend on how the bytes were split.
 func FuzzLiveReader(f *testing.F) {
 	frame := func(op ws.OpCode, fin bool, text string) []byte {
 		return ws.MustCompileFrame(ws.MaskFrameWith(ws.NewFrame(op, fin, []byte(text)), [4]byte{1, 2, 3, 4}))

@@ -22,8 +22,8 @@ import (
 	"github.com/shortline/shortline/replication"
 )
 
-// liveProtocol is the subprotocol that the server speaks. A browser cannot send an Authorization header with a WebSocket;
-// it may offer this one, and its key as a second one that begins with liveKeyProtocol.
+// liveProtocol is the server's subprotocol. A browser cannot send an Authorization header with a WebSocket. It may
+// offer this subprotocol and a second one, which is liveKeyProtocol followed by its key.
 const (
 	liveProtocol    = "shortline"
 	liveKeyProtocol = "key."
@@ -42,7 +42,8 @@ func (s *Server) liveSocket(c echo.Context) error {
 			r.Header.Set("Authorization", "Bearer "+key)
 		}
 	}
-	if _, err := s.liveKey(r); err != nil { // first: a page cannot see why its WebSocket fails, and may ask without one
+	// Check the key first. A page cannot see why its WebSocket failed, so it may ask with a plain request.
+	if _, err := s.liveKey(r); err != nil {
 		return err
 	}
 	accept, err := handshake(r)
@@ -80,7 +81,7 @@ func (s *Server) liveEvents(c echo.Context) error {
 		return err
 	}
 	if last := r.Header.Get("Last-Event-Id"); last != "" {
-		// An id that is none of ours, or lost, does not matter: what comes first is the newest there is.
+		// A foreign or lost id does no harm, because the first message has the newest state.
 		order.token, err = replication.ParseToken(last)
 		order.hasMark = err == nil
 	}
@@ -92,7 +93,7 @@ func (s *Server) liveEvents(c echo.Context) error {
 	h := c.Response().Header()
 	h.Set("Content-Type", "text/event-stream")
 	h.Set("Cache-Control", "no-store")
-	h.Set("X-Accel-Buffering", "no") // nginx would collect what is to go out at once
+	h.Set("X-Accel-Buffering", "no") // nginx would buffer the stream
 	if r.Method == http.MethodHead {
 		s.live.leave(conn)
 		return c.NoContent(http.StatusOK)
@@ -101,12 +102,12 @@ func (s *Server) liveEvents(c echo.Context) error {
 		return s.streamEvents(c, conn, &order)
 	}
 	h = h.Clone()
-	h.Set("Connection", "close") // the end of the answer is that of the connection
+	h.Set("Connection", "close") // the response ends when the connection closes
 	if err := s.takeOver(c, conn, http.StatusOK, h); err != nil {
 		return err
 	}
 	conn.say(liveAnswer{frame: []byte("retry: 1000\n\n")})
-	s.live.talks.Go(conn.discard) // it has nothing to say
+	s.live.talks.Go(conn.discard) // the client has nothing to send
 	if order.hasMark {
 		s.live.talks.Go(func() {
 			s.live.catchUp(order.token)
@@ -118,7 +119,7 @@ func (s *Server) liveEvents(c echo.Context) error {
 	return nil
 }
 
-// begin follows what an event stream was opened for.
+// begin subscribes to what an event stream requested.
 func (c *liveConn) begin(o *liveOrder) {
 	if err := c.follow(o); err != nil {
 		c.refuse(err)
@@ -126,7 +127,7 @@ func (c *liveConn) begin(o *liveOrder) {
 	}
 }
 
-// streamEvents is liveEvents where the connection is shared with other requests.
+// streamEvents is liveEvents for a connection that is shared with other requests.
 func (s *Server) streamEvents(c echo.Context, conn *liveConn, order *liveOrder) error {
 	w := c.Response()
 	w.WriteHeader(http.StatusOK)
@@ -144,7 +145,7 @@ func (s *Server) streamEvents(c echo.Context, conn *liveConn, order *liveOrder) 
 	return nil
 }
 
-// newLiveConn checks whether the request may have a live connection, and takes a place for it.
+// newLiveConn checks whether the request may open a live connection, and counts it against the limits.
 func (s *Server) newLiveConn(c echo.Context) (*liveConn, error) {
 	r := c.Request()
 	key, err := s.liveKey(r)
@@ -178,8 +179,8 @@ func (s *Server) newLiveConn(c echo.Context) (*liveConn, error) {
 	return conn, nil
 }
 
-// liveKey returns the API key of a request that may read, nil where it has none. Reads may be open, but a key that is sent must
-// be good.
+// liveKey checks that a request may read and returns its API key, or nil if it has none. A key that is sent must be
+// valid, even if reads are public.
 func (s *Server) liveKey(r *http.Request) (*shortline.Key, error) {
 	if err := s.allowRead(r); err != nil && s.readsOnly(r) == "" {
 		return nil, err
@@ -187,7 +188,7 @@ func (s *Server) liveKey(r *http.Request) (*shortline.Key, error) {
 	return s.bearer(r)
 }
 
-// addressOf is what connections of one client have in common: an IPv4 address, or the /64 that one household has of IPv6.
+// addressOf identifies a client for limits: by its IPv4 address, or by its IPv6 /64, which is one household.
 func addressOf(text string) netip.Addr {
 	addr, err := netip.ParseAddr(text)
 	if err != nil {
@@ -202,12 +203,11 @@ func addressOf(text string) netip.Addr {
 	return addr
 }
 
-// allowOrigin refuses pages of other origins than those named, if some are. Programs send no Origin.
+// allowOrigin refuses pages of unlisted origins, if there is a list. Programs send no Origin.
 func (s *Server) allowOrigin(r *http.Request) error {
 	origin := r.Header.Get("Origin")
-	if origin == "" || len(s.cfg.Live.Origins) == 0 || slices.ContainsFunc(s.cfg.Live.Origins, func(o string) bool {
-		return strings.EqualFold(o, origin)
-	}) {
+	if origin == "" || len(s.cfg.Live.Origins) == 0 ||
+		slices.ContainsFunc(s.cfg.Live.Origins, func(o string) bool { return strings.EqualFold(o, origin) }) {
 		return nil
 	}
 	return &apiError{kind: kindForbidden,
@@ -231,7 +231,8 @@ func protocols(h http.Header) []string {
 	return all
 }
 
-// handshake checks that the request asks for a WebSocket, and returns what proves that it was understood (RFC 6455, 4.2).
+// handshake checks that the request asks for a WebSocket, and returns the value of Sec-WebSocket-Accept (RFC 6455,
+// 4.2).
 func handshake(r *http.Request) (accept string, err error) {
 	upgrade := func(format string, args ...any) (string, error) {
 		return "", &apiError{kind: kindUpgrade, detail: fmt.Sprintf(format, args...)}
@@ -265,8 +266,8 @@ func hasWord(lines []string, word string) bool {
 	return false
 }
 
-// takeOver takes the connection away from the HTTP server, so that its goroutine and buffers go, and writes the head of the
-// answer. On an error the connection's place has been given back.
+// takeOver hijacks the connection, which frees the HTTP server's goroutine and buffers, and writes the response header.
+// After an error the connection no longer counts against the limits.
 func (s *Server) takeOver(c echo.Context, conn *liveConn, status int, h http.Header) error {
 	raw, buffered, err := http.NewResponseController(c.Response().Writer).Hijack()
 	if err != nil {
@@ -274,13 +275,13 @@ func (s *Server) takeOver(c echo.Context, conn *liveConn, status int, h http.Hea
 		return fmt.Errorf("take over a connection: %w", err)
 	}
 	if lazy, ok := raw.(*lazyConn); ok {
-		raw = lazy.Conn // its deadlines are what they are said to be from Hijack on
+		raw = lazy.Conn // after Hijack its deadlines are exact
 	}
 	c.Response().Status, c.Response().Committed = status, true
 	early := earlyBytes(buffered)
 	var head bytes.Buffer
 	fmt.Fprintf(&head, "HTTP/1.1 %d %s\r\n", status, http.StatusText(status))
-	_ = h.Write(&head) // to memory
+	_ = h.Write(&head) // writing to a buffer cannot fail
 	head.WriteString("\r\n")
 	if err = finish(raw, head.Bytes(), time.Now().Add(5*time.Second)); err == nil {
 		if tcp, ok := raw.(*net.TCPConn); ok {
@@ -299,7 +300,7 @@ func (s *Server) takeOver(c echo.Context, conn *liveConn, status int, h http.Hea
 	return nil
 }
 
-// earlyBytes are what the client sent without waiting for the answer.
+// earlyBytes returns what the client sent before it got the response.
 func earlyBytes(b *bufio.ReadWriter) []byte {
 	n := b.Reader.Buffered()
 	if n == 0 {
@@ -313,11 +314,11 @@ func earlyBytes(b *bufio.ReadWriter) []byte {
 func (h *liveHub) enter(c *liveConn) {
 	now := time.Now()
 	c.seen.Store(now.UnixNano())
-	c.nextPing = now.Add(rand.N(h.cfg.PingEvery)).UnixNano() // not all at the same moment
+	c.nextPing = now.Add(rand.N(h.cfg.PingEvery)).UnixNano() // spread the pings
 	h.metrics.began(c)
 	c.shard.add(c)
 	select {
-	case <-h.ended: // between taking a place and now
+	case <-h.ended: // the hub stopped after admit
 		c.end(endShutdown)
 	default:
 	}

@@ -22,7 +22,7 @@ type liveMessage struct {
 	Token  string          `json:"token"`
 }
 
-// liveOrder is a message understood.
+// liveOrder is a parsed message.
 type liveOrder struct {
 	op      string
 	ids     []shortline.StoreID // nil: none named

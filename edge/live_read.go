@@ -10,7 +10,7 @@ import (
 	"github.com/gobwas/ws"
 )
 
-// liveFault ends a connection: what the client sent must not be.
+// liveFault ends a connection because of something that the client sent.
 type liveFault struct {
 	code   ws.StatusCode
 	why    string
@@ -19,7 +19,7 @@ type liveFault struct {
 
 func (f *liveFault) Error() string { return fmt.Sprintf("%d %s", f.code, f.why) }
 
-// frameReader puts the frames of a client together to messages. It holds at most one message, of maxLiveMessage bytes.
+// frameReader assembles a client's frames into messages. It buffers at most one message of maxLiveMessage bytes.
 type frameReader struct {
 	r       func([]byte) (int, error)
 	header  [ws.MaxHeaderSize - 2]byte
@@ -27,11 +27,11 @@ type frameReader struct {
 	partial []byte // of a fragmented message
 }
 
-// Read is part of io.Reader.
+// Read implements io.Reader.
 func (f *frameReader) Read(b []byte) (int, error) { return f.r(b) }
 
-// next returns the next frame, if it is a control frame, or what it is part of once that is complete. A nil payload and
-// OpContinuation stand for a part after which there is more to come. The error is a *liveFault, or that of the reader.
+// next reads one frame. It returns a control frame, or the message that the frame completes. For an unfinished message
+// it returns OpContinuation and a nil payload. The error is a *liveFault or the reader's error.
 func (f *frameReader) next() (ws.OpCode, []byte, error) {
 	h, err := ws.ReadHeaderBuffer(f, f.header[:])
 	switch {
@@ -51,7 +51,7 @@ func (f *frameReader) next() (ws.OpCode, []byte, error) {
 			closeTooBig, fmt.Sprintf("a message has at most %d bytes", maxLiveMessage), endProtocol,
 		}
 	}
-	// It grows with what comes, not with what is announced.
+	// The buffer grows with the bytes received, not with the announced length.
 	payload, err := io.ReadAll(io.LimitReader(f, h.Length))
 	if err != nil {
 		return 0, nil, err
@@ -83,7 +83,7 @@ func text(payload []byte) (ws.OpCode, []byte, error) {
 	return ws.OpText, payload, nil
 }
 
-// allowance bounds a rate: it fills with time, up to a burst.
+// allowance is a token bucket. It fills over time, up to a burst.
 type allowance struct {
 	left float32
 	last int64
@@ -107,8 +107,8 @@ func (a *allowance) take(now int64, perSecond int) bool {
 	return true
 }
 
-// listen reads what the client sends until it hangs up, or must not go on. It is a goroutine of its own, with as small
-// a stack as can be: what needs more runs in another one that ends.
+// listen reads from the client until it disconnects or breaks a rule. It runs in its own goroutine and keeps its stack
+// small. Work that needs more stack runs in a short-lived goroutine.
 func (c *liveConn) listen() {
 	f := &frameReader{r: c.read, state: ws.StateServerSide}
 	var rate allowance
@@ -134,7 +134,7 @@ func (c *liveConn) listen() {
 	}
 }
 
-// hear takes one frame or message. What it answers has left the mailbox when it returns.
+// hear handles one frame or message. When it returns, the reply has left the mailbox.
 func (c *liveConn) hear(op ws.OpCode, payload []byte) error {
 	switch op {
 	case ws.OpContinuation, ws.OpPong:
@@ -159,7 +159,7 @@ func (c *liveConn) hear(op ws.OpCode, payload []byte) error {
 	return nil
 }
 
-// closeFault answers a close frame with its own code.
+// closeFault answers a close frame with the same code.
 func closeFault(payload []byte) *liveFault {
 	if len(payload) == 0 {
 		return &liveFault{closeNormal, "", endClient}
@@ -177,7 +177,7 @@ func closeFault(payload []byte) *liveFault {
 	return &liveFault{code, "", endClient}
 }
 
-// hangUp ends a connection for what came, or did not come, from the client.
+// hangUp ends a connection after a read error or a client's fault.
 func (c *liveConn) hangUp(err error) {
 	var fault *liveFault
 	if !errors.As(err, &fault) {

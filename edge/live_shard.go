@@ -14,24 +14,24 @@ import (
 	"github.com/shortline/shortline"
 )
 
-// liveShard owns a part of the connections: one goroutine takes what is in their mailboxes and writes it.
+// liveShard owns some of the connections. One goroutine empties their mailboxes and writes to them.
 type liveShard struct {
 	hub    *liveHub
 	number int
-	wake   chan struct{} // one element: there is something in the queue
+	wake   chan struct{} // capacity 1; signals that the queue is not empty
 
 	mu    sync.Mutex
 	conns []*liveConn // guarded by mu
-	queue []*liveConn // with something to say; each once; guarded by mu
+	queue []*liveConn // connections with pending output, each once; guarded by mu
 }
 
 // flushBatch is how many mailboxes are emptied under one lock.
 const flushBatch = 64
 
-// letter is what was in one mailbox.
+// letter is the output taken from one mailbox.
 type letter struct {
 	conn     *liveConn
-	shared   []byte // one frame that others get too; nil: from and to are a part of the arena
+	shared   []byte // a frame shared with others; if nil, the output is arena[from:to]
 	from, to int
 	last     bool // the close frame is in it
 }
@@ -69,7 +69,7 @@ func (s *liveShard) run(ctx context.Context) {
 func (s *liveShard) collect(letters []letter, arena []byte) (_ []letter, _ []byte, more bool) {
 	var frames, writes int
 	s.mu.Lock()
-	n, end := 0, min(len(s.queue), flushBatch) // nobody gets two letters: the first may be cut short
+	n, end := 0, min(len(s.queue), flushBatch) // one letter per connection: the first may be a partial write
 	for n < end {
 		c := s.queue[n]
 		n++
@@ -87,7 +87,7 @@ func (s *liveShard) collect(letters []letter, arena []byte) (_ []letter, _ []byt
 		frames += said
 		writes++
 		letters = append(letters, l)
-		if c.dirty > 0 || c.extra != nil && len(c.extra.answers) > 0 { // more than goes into one letter
+		if c.dirty > 0 || c.extra != nil && len(c.extra.answers) > 0 { // more than fits into one letter
 			c.queued = true
 			s.queue = append(s.queue, c)
 		}
@@ -171,7 +171,7 @@ func (s *liveShard) answerLocked(c *liveConn, b []byte) (_ []byte, frames int, l
 			b = c.appendMessage(b, func(b []byte) []byte { return append(b, a.text...) })
 			frames++
 		case a.ids != nil:
-			for _, id := range a.ids { // the snapshot is as new as what is in the mailbox
+			for _, id := range a.ids { // the snapshot covers their pending changes
 				if i := c.findLocked(id); i >= 0 {
 					c.cleanLocked(i)
 				}
@@ -201,12 +201,12 @@ func (c *liveConn) cleanLocked(i int) {
 	}
 }
 
-// appendMessage writes one message in the form of the connection.
+// appendMessage writes one message in the connection's format.
 func (c *liveConn) appendMessage(b []byte, text func([]byte) []byte) []byte {
 	if c.sse {
 		return c.appendEvent(b, text(nil))
 	}
-	const room = 10 // of the longest header
+	const room = 10 // size of the longest header
 	start := len(b)
 	b = text(append(b, make([]byte, room)...))
 	length := len(b) - start - room
@@ -256,7 +256,7 @@ func appendCloseFrame(b []byte, code ws.StatusCode, why string) []byte {
 	return append(b, why...)
 }
 
-// deliver writes one letter. What the kernel does not take at once, a goroutine of its own writes, with a deadline.
+// deliver writes one letter. If the kernel does not take it all at once, a goroutine writes the rest with a deadline.
 func (s *liveShard) deliver(writer *rawWriter, c *liveConn, text []byte, last bool) {
 	n, err := c.wire.try(writer, text)
 	switch {
@@ -285,7 +285,7 @@ func (s *liveShard) deliver(writer *rawWriter, c *liveConn, text []byte, last bo
 	})
 }
 
-// finished is told that what a goroutine had to write is written.
+// finished is called when a background write completes.
 func (s *liveShard) finished(c *liveConn, err error, last bool) {
 	if err != nil {
 		reason := endClient
@@ -307,7 +307,8 @@ func (s *liveShard) finished(c *liveConn, err error, last bool) {
 	}
 }
 
-// saidLast hangs up. A client that was the first to say so knows; any other one gets some time to read why.
+// saidLast disconnects after the last message. It does so at once if the client closed first. Other clients get time to
+// read the reason.
 func (s *liveShard) saidLast(c *liveConn) {
 	s.mu.Lock()
 	known := c.reason == endClient
@@ -332,7 +333,7 @@ func (s *liveShard) enqueueLocked(c *liveConn) {
 	}
 }
 
-// mark puts changes into the mailboxes of those who follow the stores.
+// mark puts changes into the mailboxes of the stores' followers.
 func (s *liveShard) mark(topics []*liveTopic, moves []storeMove, all bool) {
 	var coalesced int
 	s.mu.Lock()
@@ -363,7 +364,7 @@ func (s *liveShard) mark(topics []*liveTopic, moves []storeMove, all bool) {
 	}
 }
 
-// add takes a connection in.
+// add adds a connection to the shard.
 func (s *liveShard) add(c *liveConn) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -379,14 +380,14 @@ func (s *liveShard) removeLocked(c *liveConn) {
 	s.conns = s.conns[:len(s.conns)-1]
 }
 
-// all returns the connections that there are.
+// all returns the current connections.
 func (s *liveShard) all() []*liveConn {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return slices.Clone(s.conns)
 }
 
-// followLocked lets a connection follow a store for one more reason.
+// followLocked makes a connection follow a store, or adds a reason if it already does.
 func (s *liveShard) followLocked(c *liveConn, id shortline.StoreID, why followFlags) {
 	if i := c.findLocked(id); i >= 0 {
 		c.follows[i].flags |= why
@@ -398,7 +399,7 @@ func (s *liveShard) followLocked(c *liveConn, id shortline.StoreID, why followFl
 	c.follows = append(c.follows, follow{topic: t, at: uint32(len(list)), flags: why})
 }
 
-// unfollowLocked takes a connection off a topic's list; its own list stays as it is.
+// unfollowLocked removes a connection from a topic's followers. It leaves the entry in c.follows.
 func (s *liveShard) unfollowLocked(c *liveConn, i int) {
 	f := &c.follows[i]
 	list := f.topic.followers[s.number]
@@ -409,7 +410,7 @@ func (s *liveShard) unfollowLocked(c *liveConn, i int) {
 	f.topic.followers[s.number] = list[:len(list)-1]
 }
 
-// dropFlagLocked takes a reason from the follows that match, and gives up those for which there is no other.
+// dropFlagLocked clears a reason from the matching follows, and removes those with no reason left.
 func (s *liveShard) dropFlagLocked(c *liveConn, why followFlags, match func(*liveTopic) bool) {
 	var gone []*liveTopic
 	for i := 0; i < len(c.follows); {

@@ -12,7 +12,7 @@ import (
 // Connections and topics have no timers. The hub visits them in rounds, and a round goes in small parts: hundreds of
 // messages at once would occupy every core for milliseconds, and searches would wait behind them.
 
-// ageEvery is how often the hub looks at lines that somebody follows and nobody reports.
+// ageEvery is how often the hub rechecks followed lines that get no reports.
 const ageEvery = 10 * time.Second
 
 // partPause is the least time between two parts of a round.
@@ -69,7 +69,8 @@ func (h *liveHub) sweep(ctx context.Context) {
 	}
 }
 
-// sweep looks after one part of the connections. One that moves in the list meanwhile may have to wait for the next round.
+// sweep checks one part of the connections. A connection that moves in the list meanwhile may wait until the next
+// round.
 func (s *liveShard) sweep(now time.Time, part, parts int) {
 	at := now.UnixNano()
 	every := int64(s.hub.cfg.PingEvery)
@@ -108,7 +109,7 @@ func (s *liveShard) sweep(now time.Time, part, parts int) {
 	}
 }
 
-// keyRevoked tells whether a key that was good is no longer.
+// keyRevoked reports whether a key that was valid has ended.
 func (h *liveHub) keyRevoked(id shortline.KeyID) bool {
 	st := h.catalog.current.Load()
 	if st == nil {

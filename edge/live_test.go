@@ -24,7 +24,7 @@ import (
 	"github.com/shortline/shortline/replication"
 )
 
-// patience bounds every wait of the live tests; nothing is measured by it.
+// patience bounds every wait in the live tests. It is not a timing requirement.
 const patience = 20 * time.Second
 
 // liveEvent is any message from the server.
@@ -43,9 +43,9 @@ type liveEvent struct {
 	Status   int
 	Detail   string
 	Errors   []shortline.FieldError
-	closed   ws.StatusCode // the server said so, and why
+	closed   ws.StatusCode // the server's close code
 	closedBy string
-	text     []byte // as it came
+	text     []byte // the raw message
 }
 
 type liveStore struct {
@@ -57,7 +57,7 @@ type liveStore struct {
 	DistanceM *float64   `json:"distance_m"`
 }
 
-// socket is a WebSocket client that sees and sends every frame as it is.
+// socket is a WebSocket client that reads and sends raw frames.
 type socket struct {
 	net.Conn
 	r *bufio.Reader
@@ -67,7 +67,7 @@ type socket struct {
 func dialLive(t testing.TB, base string, headers ...string) *socket {
 	t.Helper()
 	s, res := tryLive(t, base, headers...)
-	// The hub starts beside the ports: a node that was started a moment ago may say that it is not ready.
+	// The hub starts concurrently with the ports, so a new node may not be ready yet.
 	for end := time.Now().Add(patience); res.StatusCode == http.StatusServiceUnavailable &&
 		time.Now().Before(end); s, res = tryLive(t, base, headers...) {
 		time.Sleep(time.Millisecond)
@@ -162,7 +162,7 @@ func (s *socket) want(t testing.TB, event string) liveEvent {
 	return e
 }
 
-// until reads on until a message fits.
+// until reads until a message matches.
 func (s *socket) until(t testing.TB, what string, fits func(liveEvent) bool) liveEvent {
 	t.Helper()
 	for {
@@ -180,7 +180,7 @@ func isLength(id string, n int) func(liveEvent) bool {
 	return func(e liveEvent) bool { return e.Event == "queue" && e.ID == id && e.Length != nil && *e.Length == n }
 }
 
-// wantEnd wants the connection to end after what was said.
+// wantEnd expects the connection to end without more messages.
 func (s *socket) wantEnd(t testing.TB) {
 	t.Helper()
 	_ = s.SetReadDeadline(time.Now().Add(patience))
@@ -218,7 +218,7 @@ func TestLiveFollowsStores(t *testing.T) {
 	if e := s.want(t, "queue"); e.ID != "a" || *e.Length != 7 || *e.WaitS != 315 {
 		t.Errorf("the change is %+v", e)
 	}
-	n.put(t, shortline.Store{ID: "c", Name: "C"}) // it comes
+	n.put(t, shortline.Store{ID: "c", Name: "C"}) // the store appears
 	if e := s.want(t, "queue"); e.ID != "c" || e.Length != nil {
 		t.Errorf("the store that came is %+v", e)
 	}
@@ -310,7 +310,7 @@ func TestLiveFollowsArea(t *testing.T) {
 	s.want(t, "pong")
 }
 
-// TestLiveAreaIsNearby moves stores about at random and holds the area against what nearby answers.
+// TestLiveAreaFollowsEveryMove moves stores around and compares the area with nearby's response.
 func TestLiveAreaFollowsEveryMove(t *testing.T) {
 	n := newTestNode(t)
 	s := dialLive(t, n.api)
@@ -335,7 +335,7 @@ func TestLiveAreaFollowsEveryMove(t *testing.T) {
 	})
 }
 
-// TestLiveAfterResync puts another state in service, as a full resync does: what changed between the two is told.
+// TestLiveAfterResync installs a new state, as a full resync does. Clients must get the differences.
 func TestLiveAfterResync(t *testing.T) {
 	n := newTestNode(t)
 	n.put(t, shortline.Store{ID: "a", Name: "A"})
@@ -369,7 +369,8 @@ func TestLiveAfterResync(t *testing.T) {
 	}
 }
 
-// TestLiveResumesAfterToken has a node that is behind what a client has seen elsewhere: with the token it begins with that.
+// TestLiveResumesAfterToken connects to a node that lags behind what the client has seen. With the token, the first
+// snapshot is not stale.
 func TestLiveResumesAfterToken(t *testing.T) {
 	n := newTestNode(t, func(s *nodeSetup) { s.edge.SessionWait = patience })
 	n.put(t, shortline.Store{ID: "a", Name: "A"})
@@ -384,7 +385,7 @@ func TestLiveResumesAfterToken(t *testing.T) {
 	socket, events, other := dialLive(t, n.api), make(chan liveEvent, 1), dialLive(t, n.api)
 	socket.send(t, `{"op":"subscribe","stores":["a"],"token":"`+token.String()+`"}`)
 	go func() {
-		defer close(events) // also where it fails
+		defer close(events) // also on failure
 		e, _ := openStream(t, n.plain, n.api+"/v1/live/sse?store=a", "Last-Event-ID: "+token.String()).next(t)
 		events <- e
 	}()
@@ -401,10 +402,11 @@ func TestLiveResumesAfterToken(t *testing.T) {
 	other.until(t, "what follows", isLength("a", 9))
 }
 
-// TestLiveSlowReader has one client that does not read, and one that does: the first hurts nobody, and gets the newest
+// TestLiveSlowReader has one client that reads and one that does not. The slow one delays nobody, and gets the newest
 // values when it reads again.
 func TestLiveSlowReader(t *testing.T) {
-	n := newTestNode(t, func(s *nodeSetup) { s.edge.Live.PingEvery = time.Hour }) // a ping would bring what was left lying
+	// A ping would flush forgotten output.
+	n := newTestNode(t, func(s *nodeSetup) { s.edge.Live.PingEvery = time.Hour })
 	const stores = 100
 	var ids []string
 	var all []shortline.Store
@@ -574,7 +576,7 @@ func TestLiveBadInput(t *testing.T) {
 						t.Errorf("the problem is %+v", e)
 					}
 				}
-				if c.name == "a flood" && i >= 200 && got == "pong" { // time passes, which allows some more
+				if c.name == "a flood" && i >= 200 && got == "pong" { // the allowance refills meanwhile
 					e = s.until(t, want, func(e liveEvent) bool { return e.Event == "error" })
 					got = strings.TrimPrefix(e.Type, "/problems/")
 				}
@@ -607,8 +609,8 @@ func manyIDs(n int) []string {
 	return ids
 }
 
-// TestLiveHalfOpen has clients that are there no more without having said so: one that answers no ping, and one that
-// stopped in the midst of a frame.
+// TestLiveHalfOpen has clients that vanished without closing. One answers no ping, and one stopped in the middle of a
+// frame.
 func TestLiveHalfOpen(t *testing.T) {
 	n := newTestNode(t, func(s *nodeSetup) { s.edge.Live.PingEvery = 100 * time.Millisecond })
 	alive := dialLive(t, n.api)
@@ -813,7 +815,7 @@ func TestLiveEvents(t *testing.T) {
 			}
 			length++
 			_, rep := n.report(t, "a", fmt.Sprintf(`{"length":%d}`, length))
-			for _, last := range []string{id, rep.token(t).String(), "anything"} { // the last is of no use, and does no harm
+			for _, last := range []string{id, rep.token(t).String(), "anything"} { // the last is invalid but harmless
 				again := open("/v1/live/sse?store=a", "Last-Event-ID: "+last)
 				if e, _ := again.next(t); *e.Stores[0].Length != length {
 					t.Errorf("resumed after %s it begins with %d, want %d", last, *e.Stores[0].Length, length)
@@ -834,7 +836,7 @@ func TestLiveEvents(t *testing.T) {
 	}
 }
 
-// TestLiveOverTLS is for a node that ends TLS itself: what is written must not pass the encryption by.
+// TestLiveOverTLS tests a node that terminates TLS. Its writes must not bypass the encryption.
 func TestLiveOverTLS(t *testing.T) {
 	n := newTestNode(t)
 	n.put(t, shortline.Store{ID: "a", Name: "A"})
@@ -886,7 +888,7 @@ func TestLiveDrain(t *testing.T) {
 	if e, _ := events.next(t); e.Event != "reconnect" {
 		t.Errorf("the event is %+v", e)
 	}
-	n.report(t, "a", `{"length":2}`) // they are served on
+	n.report(t, "a", `{"length":2}`) // they are still served
 	stubborn.until(t, "a", isLength("a", 2))
 
 	n.stop()

@@ -17,7 +17,7 @@ type liveChanges struct {
 	moves  []storeMove
 }
 
-// storeMove is a store that came, went, or is elsewhere now.
+// storeMove is a store that was added, deleted or moved.
 type storeMove struct {
 	from, to geo.Point
 	was, is  bool
@@ -44,18 +44,18 @@ type liveTopic struct {
 	id        shortline.StoreID
 	place     atomic.Pointer[livePlace] // nil: to be looked up
 	frame     atomic.Pointer[liveFrame]
-	refs      int          // how often it is followed; guarded by the hub's mu
+	refs      int          // number of followers; guarded by the hub's mu
 	pending   bool         // in the hub's pending; guarded by the hub's mu
 	followers [][]follower // by shard; guarded by that shard's mu
 }
 
-// livePlace is where a state keeps a store. It means nothing for another state.
+// livePlace is a store's slot in one state. It is invalid for any other state.
 type livePlace struct {
 	state *state
 	slot  *slot
 }
 
-// follower is one connection that follows a topic, and the place of the topic among its follows.
+// follower is a connection that follows a topic, with the topic's index in its follows.
 type follower struct {
 	conn *liveConn
 	at   uint32
@@ -66,13 +66,13 @@ type liveFrame struct {
 	record *record // nil: there is no such store
 	queue  liveQueue
 	line   line
-	until  int64  // in seconds since 1970: when another line may have to be told, though nothing is reported
+	until  int64  // when the line may change without a report, in Unix seconds
 	text   []byte // JSON, a part of socket
-	about  []byte // of that the members after the id; nil: there is no such store
+	about  []byte // the members of text after the id; nil if there is no such store
 	socket []byte // as a WebSocket frame
 }
 
-// current returns the message that says how the store is now. It is made anew only if that has changed since.
+// current returns the message with the store's current state. It encodes a new one only after a change.
 func (t *liveTopic) current(h *liveHub) *liveFrame {
 	now := h.now()
 	rec, queue, l, until := t.read(h.catalog, now)
@@ -85,7 +85,7 @@ func (t *liveTopic) current(h *liveHub) *liveFrame {
 	return f
 }
 
-// read returns how the store is, and until when that holds if nothing is reported; the record is nil where there is no such store.
+// read returns the store's state, and until when that holds without a new report. rec is nil if there is no such store.
 func (t *liveTopic) read(c *Catalog, now time.Time) (rec *record, queue liveQueue, l line, until time.Time) {
 	st := c.current.Load()
 	at := t.place.Load()
@@ -109,8 +109,8 @@ func (t *liveTopic) read(c *Catalog, now time.Time) (rec *record, queue liveQueu
 	return rec, queue, l, sl.until(rec.attrs, queue, &l, now)
 }
 
-// aged tells whether the line of a store that somebody was told of is another one by now, because time has passed: not by a hair, so that who watches
-// a store hears of it a few times.
+// aged reports whether time alone has changed the line since it was last sent. It ignores small changes, so that a
+// follower gets only a few updates.
 func (t *liveTopic) aged(h *liveHub, now time.Time) bool {
 	f := t.frame.Load()
 	if f == nil || f.record == nil || now.Unix() < f.until {
@@ -146,7 +146,8 @@ func newLiveFrame(id shortline.StoreID, rec *record, queue liveQueue, l line) *l
 	return f
 }
 
-// appendLiveQueue writes the members of a line. Those of the report are null where there is none, those of the wait where it is not known.
+// appendLiveQueue writes the members of a line. The report's members are null without a report. The wait's members are
+// null if it is unknown.
 func appendLiveQueue(b []byte, q liveQueue, l *line) []byte {
 	if q.known() {
 		b = appendReportedWait(strconv.AppendInt(append(b, `"length":`...), int64(q.length()), 10), q)
@@ -176,7 +177,7 @@ func putTextHeader(b []byte, length int) int {
 	return 4
 }
 
-// topic returns the topic of a store, once more followed.
+// topic returns the topic of a store and adds a reference to it.
 func (h *liveHub) topic(id shortline.StoreID) *liveTopic {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -189,7 +190,7 @@ func (h *liveHub) topic(id shortline.StoreID) *liveTopic {
 	return t
 }
 
-// drop gives topics up that were followed once each.
+// drop releases one reference to each topic.
 func (h *liveHub) drop(topics ...*liveTopic) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

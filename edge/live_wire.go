@@ -10,27 +10,29 @@ import (
 	"time"
 )
 
-// liveWire is the way to one client. One goroutine reads; one at a time writes.
+// liveWire is the transport to one client. One goroutine reads, and one at a time writes.
 type liveWire interface {
 	read(b []byte) (int, error)
-	// try writes as much of b as goes without waiting.
+	// try writes as much of b as it can without blocking.
 	try(w *rawWriter, b []byte) (int, error)
-	// finish writes all of b, and is os.ErrDeadlineExceeded where the client does not take it in time.
+	// finish writes all of b. It returns os.ErrDeadlineExceeded if the client does not read in time.
 	finish(b []byte, deadline time.Time) error
 	closeWrite()
 	close() error
 }
 
-// sendBuffer is how many bytes the kernel keeps for a client that does not read; it takes about twice as much memory.
-// Without a bound, such clients pin megabytes each. What clients send needs none: whoever does not read is not read from, and
-// a receive buffer made smaller than the window that was promised makes the kernel drop what it then has no room for.
+// sendBuffer is how many bytes the kernel keeps for a client that does not read. They take about twice that much
+// memory. Without a bound, such clients pin megabytes each.
+//
+// The receive buffer needs no bound, because the node does not read from such a client. Also, shrinking it below the
+// advertised window would make the kernel drop data.
 const sendBuffer = 16 << 10
 
-// unsentBuffer is how much of that may wait for the client to have room: what is on its way to one that reads, however far
-// away, may be more, but behind one that does not read little piles up here.
+// unsentBuffer is how much of the send buffer may be unsent data. More may be in flight to a distant client that reads,
+// but little piles up for one that does not.
 const unsentBuffer = 4 << 10
 
-// tcpWire writes past net.Conn, which would park a goroutine for each client that is slow.
+// tcpWire bypasses net.Conn for writes, because that would park a goroutine for each slow client.
 type tcpWire struct {
 	conn  *net.TCPConn
 	raw   syscall.RawConn
@@ -42,7 +44,7 @@ func newTCPWire(conn *net.TCPConn, early []byte) (*tcpWire, error) {
 	if err != nil {
 		return nil, err
 	}
-	_ = conn.SetWriteBuffer(sendBuffer) // it works without, only not for as many
+	_ = conn.SetWriteBuffer(sendBuffer) // a failure only means that fewer clients fit
 	limitUnsent(raw, unsentBuffer)
 	return &tcpWire{conn, raw, early}, nil
 }
@@ -64,7 +66,7 @@ func (t *tcpWire) finish(b []byte, deadline time.Time) error { return finish(t.c
 func (t *tcpWire) closeWrite()                               { _ = t.conn.CloseWrite() }
 func (t *tcpWire) close() error                              { return t.conn.Close() }
 
-// finish writes with a deadline, which is not left behind: it would fail the next write.
+// finish writes with a deadline. It clears the deadline afterwards, or the next write would fail.
 func finish(conn net.Conn, b []byte, deadline time.Time) error {
 	if err := conn.SetWriteDeadline(deadline); err != nil {
 		return err
@@ -75,7 +77,7 @@ func finish(conn net.Conn, b []byte, deadline time.Time) error {
 	return conn.SetWriteDeadline(time.Time{})
 }
 
-// connWire goes through the connection: where this node itself ends TLS, bytes must not pass it by.
+// connWire writes through net.Conn. If this node terminates TLS, bytes must not bypass it.
 type connWire struct {
 	net.Conn
 	early []byte
@@ -90,7 +92,7 @@ func (t *connWire) read(b []byte) (int, error) {
 	return t.Read(b)
 }
 
-// try leaves everything to finish: no write on such a connection can be told not to wait.
+// try leaves everything to finish, because such a connection has no non-blocking write.
 func (t *connWire) try(*rawWriter, []byte) (int, error) { return 0, nil }
 
 func (t *connWire) finish(b []byte, deadline time.Time) error { return finish(t.Conn, b, deadline) }
@@ -103,7 +105,7 @@ func (t *connWire) closeWrite() {
 
 func (t *connWire) close() error { return t.Close() }
 
-// answerWire is an answer that goes on, over HTTP/2, where there is no connection to be had. The handler must not return
+// answerWire is a streaming response over HTTP/2, where the connection cannot be hijacked. The handler must not return
 // before the wire is closed.
 type answerWire struct {
 	w      io.Writer
@@ -112,7 +114,7 @@ type answerWire struct {
 	closed context.CancelFunc
 
 	mu      sync.Mutex
-	stopped bool // the handler returns, w must not be touched any more; guarded by mu
+	stopped bool // the handler is returning, so w must not be used; guarded by mu
 }
 
 func (t *answerWire) read([]byte) (int, error) {
@@ -140,7 +142,7 @@ func (t *answerWire) finish(b []byte, deadline time.Time) error {
 	return t.rc.SetWriteDeadline(time.Time{})
 }
 
-// stop returns when nothing is written any more; what waits for a client that does not read is given up.
+// stop aborts a blocked write and returns when no more writes can happen.
 func (t *answerWire) stop() {
 	_ = t.rc.SetWriteDeadline(time.Now())
 	t.mu.Lock()

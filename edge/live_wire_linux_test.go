@@ -8,15 +8,14 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// TestLiveKernelMemory: what the kernel holds for a client that does not read is a small part of what it may hold for one that
-// is far away.
+// The kernel holds far less for a client that does not read than it may hold for a distant one.
 func TestLiveKernelMemory(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer l.Close()
-	// A window as small as that of a client far behind: the kernel fills up a segment that it has begun, whatever its bounds are.
+	// Use the small window of a client that is far behind. The kernel fills a started segment regardless of its limits.
 	dialer := net.Dialer{Control: func(_, _ string, raw syscall.RawConn) error {
 		return raw.Control(func(fd uintptr) { _ = unix.SetsockoptInt(int(fd), unix.SOL_SOCKET, unix.SO_RCVBUF, 4<<10) })
 	}}

@@ -4,7 +4,7 @@ package edge
 
 import "syscall"
 
-// rawWriter stands for what only Unix has: here every write has a goroutine of its own.
+// rawWriter is a stub outside Unix. Here every write gets its own goroutine.
 type rawWriter struct{}
 
 func newRawWriter() *rawWriter { return nil }

@@ -7,7 +7,7 @@ import (
 	"syscall"
 )
 
-// writeNow is write(2) on a socket that does not wait.
+// writeNow is write(2) on a non-blocking socket.
 func writeNow(fd uintptr, b []byte) (int, syscall.Errno) {
 	n, err := syscall.Write(int(fd), b)
 	var errno syscall.Errno

@@ -6,8 +6,8 @@ import (
 	"syscall"
 )
 
-// rawWriter writes without waiting. Each goroutine that writes has its own: what it hands to the kernel stays in place, so
-// that a write allocates nothing.
+// rawWriter writes without blocking. Each writing goroutine has its own, which holds the call's arguments, so a write
+// allocates nothing.
 type rawWriter struct {
 	b   []byte
 	n   int
@@ -36,7 +36,7 @@ func newRawWriter() *rawWriter {
 	return w
 }
 
-// write returns how much of b the kernel took; less than all without an error means that its buffer is full.
+// write returns how much of b the kernel took. A short count without an error means that its buffer is full.
 func (w *rawWriter) write(raw syscall.RawConn, b []byte) (int, error) {
 	w.b, w.n, w.err = b, 0, nil
 	err := raw.Write(w.do)

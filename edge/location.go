@@ -10,10 +10,10 @@ import (
 	"github.com/shortline/shortline/geo"
 )
 
-// source says what the place of a client was taken from, best first.
+// source says where a client's location came from.
 type source string
 
-// The sources.
+// The sources, best first.
 const (
 	sourceQuery  source = "query"  // lat and lng of the request
 	sourceHeader source = "header" // a header of a trusted proxy
@@ -21,15 +21,15 @@ const (
 	sourceRegion source = "region" // nothing was known: this node's own region
 )
 
-// location is where a client is taken to be.
+// location is a client's assumed location.
 type location struct {
 	at     geo.Point
 	source source
 	detail string     // the header's name
-	addr   netip.Addr // of the client, as far as it is known
+	addr   netip.Addr // the client's address, if known
 }
 
-// placeHeaders are the headers in which content delivery networks and load balancers tell the client's place.
+// placeHeaders are the headers in which CDNs and load balancers pass the client's location.
 var placeHeaders = []struct {
 	name string
 	lng  string // header of the longitude; empty: name holds both
@@ -40,13 +40,14 @@ var placeHeaders = []struct {
 	{"X-Vercel-Ip-Latitude", "X-Vercel-Ip-Longitude", nil},             // Vercel
 	{"Fastly-Geo-Latitude", "Fastly-Geo-Longitude", nil},               // Fastly, set in VCL from client.geo
 	{"X-Appengine-Citylatlong", "", readPair},                          // Google App Engine
-	{"X-Client-Geo-Latlong", "", readPair},                             // Google Cloud load balancers: {client_city_lat_long}
-	{"X-Akamai-Edgescape", "", readEdgescape},                          // Akamai
-	{"X-Geo-Latitude", "X-Geo-Longitude", nil},                         // anybody's own
+	// Google Cloud load balancers: {client_city_lat_long}
+	{"X-Client-Geo-Latlong", "", readPair},
+	{"X-Akamai-Edgescape", "", readEdgescape},  // Akamai
+	{"X-Geo-Latitude", "X-Geo-Longitude", nil}, // any other proxy
 }
 
-// locate finds where the client is: what it says itself, then what a trusted proxy says, then what is known of its address,
-// else this node's own region. Headers of anybody else do not count.
+// locate finds the client's location. It tries the client's own coordinates, a trusted proxy's headers, GeoIP, and
+// finally this node's region. It ignores headers from untrusted senders.
 func (s *steering) locate(r *http.Request, said *geo.Point) location {
 	addr, trusted := s.client(r)
 	loc := location{at: s.cfg.Point, source: sourceRegion, addr: addr}
@@ -68,7 +69,8 @@ func (s *steering) locate(r *http.Request, said *geo.Point) location {
 	return loc
 }
 
-// client is the address that the request comes from: the last one in X-Forwarded-For that is no trusted proxy, if the sender is one.
+// client returns the client's address. If the sender is a trusted proxy, that is the last address in X-Forwarded-For
+// that is not a trusted proxy.
 func (s *steering) client(r *http.Request) (addr netip.Addr, trusted bool) {
 	ap, err := netip.ParseAddrPort(r.RemoteAddr)
 	if err != nil {
@@ -82,7 +84,7 @@ func (s *steering) client(r *http.Request) (addr netip.Addr, trusted bool) {
 		for _, hop := range slices.Backward(strings.Split(line, ",")) {
 			a, ok := parseHop(hop)
 			if !ok {
-				return addr, true // beyond what cannot be read nothing is known
+				return addr, true // hops beyond an unreadable one are unknown
 			}
 			if addr = a; !s.trusts(a) {
 				return addr, true
@@ -106,7 +108,7 @@ func (s *steering) trusts(a netip.Addr) bool {
 	return slices.ContainsFunc(s.cfg.TrustProxies, func(p netip.Prefix) bool { return p.Contains(a) })
 }
 
-// readPlace returns the place that the headers tell, and the name of the one that does.
+// readPlace returns the location in the headers, and the name of the header that had it.
 func readPlace(h http.Header) (p geo.Point, name string, ok bool) {
 	for _, ph := range placeHeaders {
 		values := h[ph.name]
@@ -133,7 +135,7 @@ func readPair(text string) (geo.Point, bool) {
 	return readDegrees(lat, lng)
 }
 
-// readDegrees refuses 0,0 as well: it is what many say who do not know.
+// readDegrees parses coordinates. It also rejects 0,0, which many senders use for "unknown".
 func readDegrees(lat, lng string) (p geo.Point, ok bool) {
 	var errLat, errLng error
 	p.Lat, errLat = strconv.ParseFloat(strings.TrimSpace(lat), 64)
@@ -155,7 +157,7 @@ func readEdgescape(text string) (geo.Point, bool) {
 	return readDegrees(lat, lng)
 }
 
-// network is the part of an address by which clients are told apart when some of them are sent elsewhere.
+// network returns the address prefix that groups clients when only some are sent elsewhere.
 func network(a netip.Addr) string {
 	bits := 48
 	if a.Is4() {

@@ -15,11 +15,13 @@ const (
 	// defaultMapStores and maxMapStores bound the stores of a map.
 	defaultMapStores = 30_000
 	maxMapStores     = 100_000
-	// mapLooks is how many stores are looked at for each that may be answered: those of a circle around the box.
+	// mapLooks is how many stores may be scanned for each that may be returned. The scan covers a circle around the
+	// box.
 	mapLooks = 8
 )
 
-// MapAnswer is the answer to GET /v1/map: stores in columns, which is a third of the size of objects and what maps want.
+// MapAnswer is the response to GET /v1/map. It has the stores in columns, which suit maps and take a third of the size
+// of objects.
 type MapAnswer struct {
 	Region   string    `json:"region" doc:"The region that answered"`
 	AsOf     time.Time `json:"as_of" doc:"The answer holds all that was committed up to then"`
@@ -36,7 +38,7 @@ func parseMap(raw string) (box, int, consistency, error) {
 	return parseBoxQuery(raw, "limit", 1, maxMapStores, defaultMapStores)
 }
 
-// circle is around the box: its centre, and no less than the distance to the farthest point of the box.
+// circle returns a circle around the box: its centre, and a radius that reaches at least the farthest point.
 func (b *box) circle() (geo.Point, geo.Metres) {
 	width := b.east - b.west
 	if width < 0 {
@@ -46,8 +48,8 @@ func (b *box) circle() (geo.Point, geo.Metres) {
 	if width > 180 {
 		return centre, maxRadius
 	}
-	// Along a parallel the distance grows with the difference in longitude, and along a meridian at most 90 degrees away it is greatest
-	// at one of the ends: the farthest point is a corner.
+	// The farthest point is a corner. Along a parallel, the distance grows with the difference in longitude. Along a
+	// meridian at most 90 degrees away, it is greatest at one end.
 	east := wrapLongitude(centre.Lng + width/2)
 	return centre, max(geo.Distance(centre, geo.Point{Lat: b.south, Lng: east}),
 		geo.Distance(centre, geo.Point{Lat: b.north, Lng: east})) + 1
@@ -60,7 +62,7 @@ func wrapLongitude(lng float64) float64 {
 	return lng
 }
 
-// inBox returns the stores in the box; complete is false where there are more than limit, or too many around it.
+// inBox returns the stores in the box. complete is false if there are more than limit, or too many around the box.
 func (s *state) inBox(b *box, limit int) (stores []*slot, complete bool) {
 	centre, radius := b.circle()
 	looks := 0
@@ -77,7 +79,7 @@ func (s *state) inBox(b *box, limit int) (stores []*slot, complete bool) {
 	return stores, complete
 }
 
-// getMap answers GET /v1/map. The JSON is written by hand: with an encoder it would take longer than to find the stores.
+// getMap answers GET /v1/map. It writes JSON by hand, because an encoder would cost more than the search.
 func (s *Server) getMap(c echo.Context) error {
 	r := c.Request()
 	b, limit, level, err := parseMap(r.URL.RawQuery)
@@ -114,7 +116,7 @@ func (s *Server) writeMap(stores []*slot, complete bool, at time.Time) []byte {
 	now := s.now()
 	out := make([]byte, 0, 200+64*len(stores))
 	out = append(out, `{"region":"`...)
-	out = append(out, s.cfg.Region...) // letters, digits, '-', '_' and '.', as ids are
+	out = append(out, s.cfg.Region...) // like an id, a region name needs no escaping
 	out = append(out, `","as_of":"`...)
 	out = at.UTC().AppendFormat(out, time.RFC3339Nano)
 	out = append(out, `","complete":`...)

@@ -20,7 +20,7 @@ type mapAnswer struct {
 	Open     []*bool
 }
 
-// Whatever the box, the map has the stores that lie in it, and no other.
+// For any box, the map has exactly the stores inside it.
 func TestMapHasTheStoresOfTheBox(t *testing.T) {
 	n := newTestNode(t)
 	stores := someStores(2000)

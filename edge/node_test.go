@@ -28,7 +28,7 @@ import (
 	"github.com/shortline/shortline/replication/sqlite"
 )
 
-// morning is when the clock of a test node stands at first: a Monday, 09:00 in London and 04:00 in New York.
+// morning is the initial time of a test node's clock: a Monday, 09:00 in London and 04:00 in New York.
 var morning = time.Date(2026, time.November, 23, 9, 0, 0, 0, time.UTC)
 
 // clock is a clock that only moves when told to.
@@ -54,28 +54,28 @@ type nodeSetup struct {
 	operator edge.Operator
 	edge     edge.Config
 	batcher  replication.BatcherConfig
-	// faults is armed before anything reads the store, where it is set.
+	// faults, if set, is called before anything reads the store.
 	faults func(*faultyStore)
-	// adminAddr is what the admin listener says its address is, where it is set.
+	// adminAddr, if set, is the address that the admin listener reports.
 	adminAddr net.Addr
 	elsewhere edge.Elsewhere
 	streets   *edge.Streets
-	// tls is that of edge.Deps; from, where it is set, is where connections to the public port say they come from.
+	// tls is passed to edge.Deps. from, if set, fakes the remote address of connections to the public port.
 	tls   *tls.Config
 	audit *slog.Logger
 	from  func() netip.Addr
-	// view and geoIP are those of edge.Deps.
+	// view and geoIP are passed to edge.Deps.
 	view  func() *regions.View
 	geoIP func(netip.Addr) (geo.Point, bool)
-	// follower stands between the server and its feed, where it is set.
+	// follower, if set, wraps the server's feed.
 	follower func(edge.Follower) edge.Follower
 }
 
-// testNode is a whole node: an SQLite store in a folder of its own behind a fault injector, feed, batcher, and a Server on
-// two real listeners.
+// testNode is a whole node. It has an SQLite store in its own folder behind a fault injector, a feed, a batcher, and a
+// Server on two real listeners.
 type testNode struct {
 	api, admin string // base URLs
-	key        string // of scope admin
+	key        string // has the admin scope
 	clock      *clock
 	store      *faultyStore
 	feed       *replication.Feed
@@ -84,13 +84,13 @@ type testNode struct {
 	server     *edge.Server
 	region     string
 	client     *http.Client // checks every exchange with the public port against the document
-	plain      *http.Client // does not
-	// stop begins the shutdown, and served is what Run returned; both may be used any number of times.
+	plain      *http.Client // checks nothing
+	// stop begins the shutdown, and served gives Run's result. Both may be used repeatedly.
 	stop   context.CancelFunc
 	served func() error
 }
 
-// newTestNode starts a node and waits until it holds its first snapshot, unless a fault keeps it from that.
+// newTestNode starts a node and waits for its first snapshot, unless a fault prevents that.
 func newTestNode(t testing.TB, setups ...func(*nodeSetup)) *testNode {
 	t.Helper()
 	setup := nodeSetup{edge: edge.Config{DetailsBytes: 32 << 20, Version: "test"}}
@@ -198,7 +198,7 @@ func listenLocal(t testing.TB) net.Listener {
 	return l
 }
 
-// otherAddr is a listener that says it listens elsewhere.
+// otherAddr is a listener that reports a fake address.
 type otherAddr struct {
 	net.Listener
 	addr net.Addr
@@ -206,7 +206,7 @@ type otherAddr struct {
 
 func (l otherAddr) Addr() net.Addr { return l.addr }
 
-// distantListener has connections that say they come from elsewhere.
+// distantListener returns connections with a fake remote address.
 type distantListener struct {
 	net.Listener
 	from func() netip.Addr
@@ -243,8 +243,8 @@ type reply struct {
 	body   []byte
 }
 
-// do sends a request; target is a path on the public port or a whole URL, headers are "Name: value". A body is JSON unless
-// a header says otherwise.
+// do sends a request; target is a path on the public port or a whole URL, headers are "Name: value". A body is JSON
+// unless a header says otherwise.
 func (n *testNode) do(t testing.TB, method, target, body string, headers ...string) reply {
 	t.Helper()
 	return n.with(t, n.client, method, target, body, headers...)
@@ -325,7 +325,7 @@ func (n *testNode) put(t testing.TB, s shortline.Store) reply {
 	return rep
 }
 
-// load puts many stores into the database at once, past the API, and waits until memory holds them.
+// load writes many stores to the database at once, bypassing the API, and waits until memory has them.
 func (n *testNode) load(t testing.TB, stores []shortline.Store) {
 	t.Helper()
 	var token replication.Token
@@ -348,7 +348,7 @@ func (n *testNode) load(t testing.TB, stores []shortline.Store) {
 	n.caughtUp(t, token)
 }
 
-// caughtUp waits until memory holds what the token stands for.
+// caughtUp waits until memory has reached the token.
 func (n *testNode) caughtUp(t testing.TB, token replication.Token) {
 	t.Helper()
 	if err := n.feed.Wait(t.Context(), token); err != nil {
@@ -383,7 +383,7 @@ func (r reply) want(t testing.TB, status int) reply {
 	return r
 }
 
-// json reads the body into v; it must have no member that v has not.
+// json decodes the body into v and rejects unknown members.
 func (r reply) json(t testing.TB, v any) {
 	t.Helper()
 	if got := r.header.Get("Content-Type"); got != "application/json" {
@@ -443,15 +443,15 @@ func (r reply) wantProblem(t testing.TB, status int, kind string) problem {
 	return p
 }
 
-// faultyStore is a store that can be made to fail, to hang, or to keep an answer to itself.
+// faultyStore is a store that can be made to fail, hang or withhold a result.
 type faultyStore struct {
 	replication.Store
 	rows, head, changes, snapshot, rollups fault
-	before                                 fault // Commit, nothing is written
-	after                                  fault // Commit, all is written
+	before                                 fault // before Commit: nothing is written
+	after                                  fault // after Commit: everything is written
 }
 
-// fault is what is done instead of, or before, an operation; nothing at first.
+// fault runs before or instead of an operation. By default it does nothing.
 type fault struct {
 	mu sync.Mutex
 	do func(context.Context) error // guarded by mu
@@ -478,7 +478,7 @@ var errDisk = errors.New("the disk is on fire")
 // broken is a fault that always fails.
 func broken(context.Context) error { return errDisk }
 
-// gate holds operations up until it is opened.
+// gate blocks operations until it is opened.
 type gate struct {
 	entered chan struct{} // has an element for each operation that reached the gate
 	open    chan struct{}
@@ -542,7 +542,7 @@ func (s *faultyStore) Commit(
 	return results, token, err
 }
 
-// query writes a query string of names and values in turn.
+// query builds a query string from pairs of name and value.
 func query(pairs ...string) string {
 	v := url.Values{}
 	for i := 0; i < len(pairs); i += 2 {

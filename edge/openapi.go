@@ -27,9 +27,9 @@ type operation struct {
 	status int
 	// media is the success answer's body where it is not JSON.
 	media map[string]*huma.MediaType
-	// also are further success answers with the same body.
+	// also lists more success responses with the same body.
 	also map[int]string
-	// headers are those of the success answers, besides the ones that every answer has, with what they say.
+	// headers describes the headers of success responses, besides those that every response has.
 	headers map[string]string
 	// problems are the error answers, besides those that every call may give.
 	problems []problemKind
@@ -162,7 +162,7 @@ func (r *route) parameters() []*huma.Param {
 	return all
 }
 
-// steerable tells whether the call may be led to another region.
+// steerable reports whether the call may be steered to another region.
 func (r *route) steerable() bool { return r.method == http.MethodGet && steerable(r.path) }
 
 func textParam(in, name, description string) *huma.Param {

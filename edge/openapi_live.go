@@ -8,7 +8,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 )
 
-// The types below give the live messages, which are written by hand, their schemas.
+// The types below provide the schemas of the live messages, which are encoded by hand.
 
 type liveCommand struct {
 	Op     string     `json:"op" enum:"subscribe,unsubscribe,ping" doc:"unsubscribe alone gives up everything"`

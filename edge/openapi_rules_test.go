@@ -40,7 +40,7 @@ func walkJSON(v any, at string, visit func(at string, o object)) {
 	}
 }
 
-// validatorOf returns a function that holds a value against the schema at a JSON pointer of the document.
+// validatorOf returns a function that validates a value against the schema at a JSON pointer of the document.
 func validatorOf(t *testing.T, document []byte) func(at string, v any) error {
 	c := jsonschema.NewCompiler()
 	c.AssertFormat()
@@ -129,7 +129,7 @@ func TestDocumentIsPleasant(t *testing.T) {
 	}
 }
 
-// A call refuses those without a key exactly where the document says that it may.
+// A route refuses requests without a key exactly if the document says that it may.
 func TestDocumentSaysWhoNeedsAKey(t *testing.T) {
 	for _, keyForReads := range []bool{false, true} {
 		n := newTestNode(t, func(s *nodeSetup) { s.edge.RequireKeyForReads = keyForReads })

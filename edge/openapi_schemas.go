@@ -45,8 +45,8 @@ func (d *document) finishSchemas() {
 	d.schemaOf(storeReport{})
 }
 
-// listsNotNull lets the arrays of a struct be null only where the tag nullable says so. huma lets all be, and its
-// setting for that is a global.
+// listsNotNull makes a struct's arrays nullable only if they have the tag nullable. huma makes all arrays nullable, and
+// its setting for that is a global.
 func listsNotNull(s *huma.Schema, t reflect.Type) {
 	for _, field := range reflect.VisibleFields(t) {
 		for p := s.Properties[jsonName(field)]; p != nil && p.Type == huma.TypeArray; p = p.Items {
@@ -60,7 +60,7 @@ func jsonName(field reflect.StructField) string {
 	return name
 }
 
-// orNull lets members be null that are objects.
+// orNull makes these object members nullable.
 func orNull(s *huma.Schema, members ...string) {
 	for _, name := range members {
 		p := s.Properties[name]

@@ -31,11 +31,12 @@ func TestDocumentIsValid(t *testing.T) {
 	}
 }
 
-// undocumented are the paths of the public port that the document leaves out: they serve the document itself, and the console.
+// undocumented are the paths of the public port that the document leaves out: they serve the document itself, and the
+// console.
 var undocumented = []string{"/", "/docs", "/docs.js", "/openapi.json", "/shortline.js", "/problems/not-found"}
 
-// TestDocumentHasEveryRoute asks for every call of the document, and with every other method on its path; and for every
-// call of the contract whether it is in both or in neither.
+// TestDocumentHasEveryRoute requests every documented call, and every other method on its path. Each call of the
+// contract must be both served and documented, or neither.
 func TestDocumentHasEveryRoute(t *testing.T) {
 	n := newTestNode(t)
 	doc := readDocument(t, n)
@@ -75,7 +76,7 @@ func TestDocumentHasEveryRoute(t *testing.T) {
 	}
 }
 
-// TestDocumentNotices changes one thing at a time in an exchange that is right, and wants every change to be noticed.
+// TestDocumentNotices changes a valid exchange, one thing at a time. The validator must notice every change.
 func TestDocumentNotices(t *testing.T) {
 	n := newTestNode(t)
 	n.put(t, shortline.Store{ID: "a", Name: "A", Tags: []string{"t"}})

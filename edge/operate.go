@@ -16,27 +16,28 @@ import (
 	"github.com/shortline/shortline/regions"
 )
 
-// Operator carries out the verbs of people who run the regions, wherever the control plane is led from. A *regions.RefusedError
-// says that a rule speaks against it, regions.RuleNoLeader that nobody leads. With any other error a verb may have been done.
+// Operator runs operators' verbs, wherever the control plane's leader is. A *regions.RefusedError means that a rule
+// forbids the verb. The rule regions.RuleNoLeader means that there is no leader. After any other error, the verb may
+// have run.
 type Operator interface {
 	Cluster(ctx context.Context) (regions.Cluster, error)
 	Explain(ctx context.Context, region regions.ID) (regions.Explanation, error)
-	// History is what happened, oldest first.
+	// History returns past events, oldest first.
 	History(ctx context.Context) ([]regions.Entry, error)
-	// Do refuses by its Outcome: not accepted, with the rules that speak against it.
+	// Do runs a verb. A refusal is an Outcome that is not accepted and lists the blocking rules.
 	Do(ctx context.Context, v regions.Verb) (regions.Outcome, error)
 }
 
 // Configurer is an Operator that changes settings of PostgreSQL.
 type Configurer interface {
-	// Settings does the next thing that a change takes. It can be asked again at any time.
+	// Settings performs the next step of a change. It is safe to call again at any time.
 	Settings(ctx context.Context, change regions.SettingsChange) (regions.SettingsAnswer, error)
 }
 
-// operateLimit bounds a verb: it begins something and does not wait for its end.
+// operateLimit is the timeout of a verb. A verb only starts an operation and does not wait for its end.
 const operateLimit = 10 * time.Second
 
-// VerbBody is what every verb takes.
+// VerbBody has the members that every verb takes.
 type VerbBody struct {
 	Reason  string         `json:"reason,omitempty" maxLength:"500" doc:"Why, for the history"`
 	DryRun  bool           `json:"dry_run,omitempty" doc:"Say what would happen and change nothing"`
@@ -57,7 +58,7 @@ type FailoverBody struct {
 	VerbBody
 }
 
-// SettingsBody asks for other settings of every region's PostgreSQL.
+// SettingsBody asks to change the PostgreSQL settings of every region.
 type SettingsBody struct {
 	Set            map[string]string `json:"set,omitempty" maxProperties:"50" doc:"Values by name; an empty one takes a setting back"`
 	Restart        bool              `json:"restart,omitempty" doc:"Restart the standbys that wait for it, one after another"`
@@ -144,8 +145,9 @@ func (s *Server) verb(name regions.VerbName) echo.HandlerFunc {
 			return err
 		case err != nil:
 			return &apiError{
-				kind: kindUnknown, detail: "the verb may or may not have been carried out; look at the history: " +
-					err.Error(), cause: err,
+				kind:   kindUnknown,
+				detail: "the verb may or may not have been carried out; look at the history: " + err.Error(),
+				cause:  err,
 			}
 		case !out.Accepted && !v.DryRun:
 			return refused(out.Blockers...)
@@ -154,7 +156,7 @@ func (s *Server) verb(name regions.VerbName) echo.HandlerFunc {
 	}
 }
 
-// readVerb reads a verb's body, which may be missing where nothing has to be said.
+// readVerb reads a verb's body. The body may be absent if the verb needs no arguments.
 func (s *Server) readVerb(c echo.Context, name regions.VerbName) (regions.Verb, error) {
 	var to *SwitchoverBody
 	var over *FailoverBody
@@ -194,7 +196,7 @@ func (s *Server) readVerb(c echo.Context, name regions.VerbName) (regions.Verb, 
 	return v, err
 }
 
-// whoAsks is for the history.
+// whoAsks names the caller for the history.
 func (s *Server) whoAsks(c echo.Context) string {
 	if key, err := s.bearer(c.Request()); err == nil && key != nil {
 		return fmt.Sprintf("%s (key %s)", key.Name, key.ID)
@@ -202,7 +204,7 @@ func (s *Server) whoAsks(c echo.Context) string {
 	return "operator at the admin port of a node in " + s.cfg.Region
 }
 
-// refused is the 409 for rules.
+// refused returns the 409 for blocking rules.
 func refused(blockers ...*regions.RefusedError) *apiError {
 	var text []string
 	for _, b := range blockers {
@@ -221,7 +223,7 @@ func (s *Server) cluster(c echo.Context) error {
 	})
 }
 
-// advise adds to what is to be done about a region what the control plane does not see.
+// advise extends the advice for a region with facts that the control plane does not see.
 func (s *Server) advise(id regions.ID, next *string) {
 	if more := s.steering.look().Advice(id); more != "" {
 		*next = strings.TrimPrefix(*next+"; "+more, "; ")
@@ -273,7 +275,7 @@ func (s *Server) history(c echo.Context) error {
 	})
 }
 
-// operated answers a question to the operator's side.
+// operated queries the Operator with a timeout and writes the response.
 func operated[T any](s *Server, c echo.Context, ask func(context.Context) (T, error)) error {
 	ctx, cancel := context.WithTimeout(c.Request().Context(), operateLimit)
 	defer cancel()
@@ -284,7 +286,7 @@ func operated[T any](s *Server, c echo.Context, ask func(context.Context) (T, er
 	return s.answer(c, http.StatusOK, "", out)
 }
 
-// alone is the Operator of a deployment of one region, which is primary for good.
+// alone is the Operator of a deployment with one region, which is always the primary.
 type alone struct {
 	region regions.ID
 	now    func() time.Time

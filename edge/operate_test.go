@@ -83,7 +83,7 @@ func threeRegions(t *testing.T) *operators {
 		}}}
 }
 
-// TestVerbsAreRefusedByName asks for what must not be: each is a 409 that names the rule, and nothing has changed.
+// TestVerbsAreRefusedByName sends forbidden verbs. Each gets a 409 that names the rule, and changes nothing.
 func TestVerbsAreRefusedByName(t *testing.T) {
 	o := threeRegions(t)
 	n := newTestNode(t, func(s *nodeSetup) { s.operator = o })
@@ -207,7 +207,7 @@ func TestSettingsOfPostgreSQL(t *testing.T) {
 	n.write(t, "POST", "/admin/v1/settings", `{"set":"work_mem"}`).wantProblem(t, 422, "invalid-request")
 }
 
-// TestAlone asks a node of one region: it says what it is, and refuses by name.
+// TestAlone queries a node of a single region. It describes itself, and its refusals name the rule.
 func TestAlone(t *testing.T) {
 	n := newTestNode(t)
 	var c regions.Cluster

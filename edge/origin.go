@@ -14,7 +14,7 @@ var (
 	cors = middleware.CORSWithConfig(middleware.CORSConfig{
 		AllowOrigins: []string{"*"},
 		AllowMethods: []string{http.MethodGet, http.MethodHead, http.MethodPut, http.MethodPost, http.MethodDelete},
-		// A list, not "*": a page must not set the headers that a node believes of its proxies.
+		// Use a list, not "*". A page must not set the headers that a node trusts from its proxies.
 		AllowHeaders: []string{"Authorization", "Content-Type", "Content-Encoding", "Idempotency-Key", "Last-Event-ID",
 			"If-Match", "If-None-Match", "If-Modified-Since", "If-Range", "Range", "Cache-Control", "Pragma",
 			"Accept", "User-Agent", "X-Requested-With", headerToken, headerRequestID, "X-Correlation-Id",
@@ -30,8 +30,8 @@ var (
 	})
 )
 
-// crossOrigin lets pages of any origin use the API. A request from no page at all, the usual one between programs, gets the
-// one header that caches need, and goes on.
+// crossOrigin lets pages of any origin use the API. A request without an Origin, as programs send, gets only the one
+// header that caches need.
 func crossOrigin(next echo.HandlerFunc) echo.HandlerFunc {
 	return func(c echo.Context) error {
 		if r := c.Request(); len(r.Header["Origin"]) > 0 || r.Method == http.MethodOptions {

@@ -19,13 +19,14 @@ import (
 )
 
 const (
-	// sumLife is for how long sums over all stores are answered again: a pass over a million takes some 50 ms, and is made once in this
-	// time however many ask.
+	// sumLife is how long sums over all stores are cached. A pass over a million stores takes about 50 ms. It runs once
+	// in this time, however many clients ask.
 	sumLife = time.Second
-	// maxHeatRes is the finest resolution of a heatmap, cells of some five square kilometres; maxHeatCells bounds an answer.
+	// maxHeatRes is the finest heatmap resolution, with cells of about five square kilometres. maxHeatCells bounds a
+	// response.
 	maxHeatRes   = 7
 	maxHeatCells = 10_000
-	// overviewRes is that of the cells in an overview, and overviewTop how many stores and cells it names.
+	// overviewRes is the cell resolution of an overview. overviewTop is how many stores and cells it lists.
 	overviewRes = 5
 	overviewTop = 10
 )
@@ -33,7 +34,7 @@ const (
 // load sums up the lines of some stores.
 type load struct {
 	stores, reporting int
-	people, waitS     float64 // expected, of all lines that are known
+	people, waitS     float64 // expected values, summed over the known lines
 }
 
 func (l *load) add(now *line) {
@@ -45,7 +46,7 @@ func (l *load) add(now *line) {
 	}
 }
 
-// means are null where nothing is known.
+// means returns nil if no line is known.
 func (l *load) means() (length *float64, waitS *int) {
 	if l.reporting == 0 {
 		return nil, nil
@@ -54,7 +55,7 @@ func (l *load) means() (length *float64, waitS *int) {
 	return ptr(tenth(l.people / n)), ptr(seconds(l.waitS / n))
 }
 
-// each calls yield with every store that exists and its line, in no order that means anything.
+// each calls yield with every existing store and its line, in no particular order.
 func (s *state) each(now time.Time, yield func(rec *record, l *line)) {
 	for _, p := range *s.pages.Load() {
 		for i := range p {
@@ -67,12 +68,12 @@ func (s *state) each(now time.Time, yield func(rec *record, l *line)) {
 	}
 }
 
-// shared is a value that takes a pass over all stores to make. One is made at a time, and answered again for sumLife to those who
-// do not ask for anything newer.
+// shared caches a value that takes a pass over all stores. One pass runs at a time. The value is reused for sumLife,
+// unless a request needs a newer one.
 type shared[T any] struct {
 	mu      sync.Mutex
 	of      *state
-	applied *replication.Applied // before it was made
+	applied *replication.Applied // the feed position before the pass
 	made    time.Time
 	kept    T
 }
@@ -81,15 +82,15 @@ func (v *shared[T]) get(pos *position, level consistency, now time.Time, make fu
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	stale := v.of != pos.state || now.Sub(v.made).Abs() >= sumLife
-	behind := level == consistencyStrong || level != consistencyEventual && pos.have && v.applied != nil &&
-		!v.applied.Satisfies(pos.sent)
+	behind := level == consistencyStrong ||
+		level != consistencyEventual && pos.have && v.applied != nil && !v.applied.Satisfies(pos.sent)
 	if stale || behind {
 		v.kept, v.of, v.applied, v.made = make(), pos.state, pos.applied, now
 	}
 	return v.kept
 }
 
-// sums are the values over all stores that a node keeps.
+// sums holds a node's cached values over all stores.
 type sums struct {
 	heat     [maxHeatRes + 1]shared[map[geo.Cell]*load]
 	overview shared[*OverviewAnswer]
@@ -116,7 +117,7 @@ func (s *state) heat(res int, now time.Time) map[geo.Cell]*load {
 	return cells
 }
 
-// box is a part of the Earth between two meridians and two parallels; west may be greater than east, across the antimeridian.
+// box is the area between two meridians and two parallels. west is greater than east if it crosses the antimeridian.
 type box struct{ west, south, east, north float64 }
 
 func (b *box) contains(p geo.Point) bool {
@@ -129,7 +130,7 @@ func (b *box) contains(p geo.Point) bool {
 	return p.Lng >= b.west || p.Lng <= b.east
 }
 
-// res is a resolution that gives a picture of the box some hundred cells across.
+// res returns a resolution that shows the box about a hundred cells wide.
 func (b *box) res() int {
 	width := b.east - b.west
 	if width < 0 {
@@ -187,7 +188,7 @@ type HeatGeometry struct {
 // longitude is a coordinate with six decimals, a tenth of a metre.
 type longitude float64
 
-// MarshalJSON writes it.
+// MarshalJSON implements json.Marshaler.
 func (l longitude) MarshalJSON() ([]byte, error) {
 	return strconv.AppendFloat(nil, math.Round(float64(l)*1e6)/1e6, 'f', -1, 64), nil
 }
@@ -217,7 +218,7 @@ func outline(c geo.Cell) [][][2]longitude {
 	first := c.Centre().Lng
 	for _, p := range corners {
 		lng := p.Lng
-		switch { // beside the centre, past 180 degrees if need be
+		switch { // stay next to the centre, even beyond 180 degrees
 		case lng-first > 180:
 			lng -= 360
 		case first-lng > 180:
@@ -236,7 +237,7 @@ func parseHeatmap(raw string) (box, int, consistency, error) {
 	return b, res, level, err
 }
 
-// parseBoxQuery reads what is asked of a box: bbox, the whole Earth where it is absent; a whole number between low and high; consistency.
+// parseBoxQuery reads bbox, consistency, and a whole number between low and high. The default bbox is the whole Earth.
 func parseBoxQuery(raw, number string, low, high, absent int) (b box, n int, level consistency, err error) {
 	b, n = box{-180, -90, 180, 90}, absent
 	_, err = parameters(raw, []string{"bbox", number, "consistency"}, "", func(name, value string) (err error) {
@@ -253,7 +254,7 @@ func parseBoxQuery(raw, number string, low, high, absent int) (b box, n int, lev
 	return b, n, level, err
 }
 
-// heat is the shared sum by cell.
+// heat returns the cached sums by cell.
 func (s *Server) heat(pos *position, level consistency, res int) map[geo.Cell]*load {
 	return s.sums.heat[res].get(pos, level, s.now(), func() map[geo.Cell]*load { return pos.state.heat(res, s.now()) })
 }

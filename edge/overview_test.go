@@ -27,7 +27,8 @@ type heatmap struct {
 	}
 }
 
-// Whatever the resolution, each store is in one cell, and the sums are those over the stores; also after stores came, went and moved.
+// At any resolution, each store is in one cell and the sums match the stores. This also holds after stores are added,
+// deleted and moved.
 func TestHeatmapSumsUpAllStores(t *testing.T) {
 	n := newTestNode(t)
 	stores := someStores(300)
@@ -112,7 +113,7 @@ func TestOverview(t *testing.T) {
 			token = rep.header.Get("Shortline-Token")
 		}
 	}
-	// A token is honoured though a sum of a moment ago is kept.
+	// A token is honoured even if a recent sum is cached.
 	n.get(t, "/v1/analytics/overview", "Shortline-Token: "+token).want(t, 200).json(t, &a)
 	if a.Stores != 25 || a.Reporting != 20 || a.People != 190 || *a.MeanWaitS != 285 || len(a.Busiest) != 10 ||
 		len(a.Cells) != 10 {

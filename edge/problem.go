@@ -29,7 +29,7 @@ type Problem struct {
 	Blockers []*regions.RefusedError `json:"blockers,omitempty" doc:"Every rule that refuses it, in words"`
 }
 
-// problemKind is one of the kinds of problem that there are. Its name is the last part of the problem's type.
+// problemKind is a kind of problem. Its name is the last part of the problem's type.
 type problemKind struct {
 	name   string
 	status int
@@ -38,60 +38,57 @@ type problemKind struct {
 }
 
 var (
-	kindMalformed = problemKind{"malformed-request", 400, "The request cannot be read", "Mend what errors " +
-		"names: a parameter that is unknown, missing, given twice or not of its type, or a body that is not JSON."}
+	kindMalformed = problemKind{"malformed-request", 400, "The request cannot be read",
+		"Mend what errors names: a parameter that is unknown, missing, given twice or not of its type, or a body " +
+			"that is not JSON."}
 	kindInvalid = problemKind{"invalid-request", 422, "The request is not acceptable",
 		"The request could be read, but a value is out of its range. Each is named in errors."}
 	kindUnauthorized = problemKind{"unauthorized", 401, "An API key is needed",
 		"Send the header Authorization: Bearer KEY. Keys are made with: shortline keys create."}
 	kindForbidden = problemKind{"forbidden", 403, "The API key does not allow this",
 		"Use a key with the scope that detail names, or one that covers this store."}
-	kindNotFound = problemKind{"not-found", 404, "Not found", "Check the id and the path."}
-	kindMethod   = problemKind{
-		"method-not-allowed", 405, "Method not allowed", "The header Allow names the methods that this path has.",
-	}
+	kindNotFound = problemKind{"not-found", 404, "Not found",
+		"Check the id and the path."}
+	kindMethod = problemKind{"method-not-allowed", 405, "Method not allowed",
+		"The header Allow names the methods that this path has."}
 	kindTokenLost = problemKind{"token-lost", 409, "The token's write is lost",
 		"What the token stands for is not in this history and never will be. Drop the token and read again."}
 	kindPrecondition = problemKind{"precondition-failed", 412, "If-Match or If-None-Match does not hold",
 		"Nothing was written. Read the store again, redo your change, and send it with the new ETag."}
 	kindUpgrade = problemKind{"upgrade-required", 426, "A WebSocket is needed",
 		"Open it as a WebSocket (ws:// or wss://), version 13; or use GET /v1/live/sse, which is plain HTTP."}
-	kindTooManyConnections = problemKind{
-		"too-many-connections", 429, "Too many live connections", "Close some, or follow more stores on each.",
-	}
+	kindTooManyConnections = problemKind{"too-many-connections", 429, "Too many live connections",
+		"Close some, or follow more stores on each."}
 	kindTooManyMessages = problemKind{"too-many-messages", 429, "Too many messages on a live connection",
 		"Send fewer: up to 200 stores fit into one message."}
-	kindRateLimited = problemKind{
-		"rate-limited", 429, "Too many requests", "Wait as long as Retry-After says, and send fewer: many queues fit " +
-			"into one POST /v1/queues, and changes come over GET /v1/live. A key has a limit of its own.",
-	}
-	kindTooLarge = problemKind{
-		"too-large", 413, "The request is too large", "Send less at a time; detail names the limit.",
-	}
-	kindMedia = problemKind{
-		"unsupported-media-type", 415, "Unsupported media type", "Send the Content-Type that detail names.",
-	}
+	kindRateLimited = problemKind{"rate-limited", 429, "Too many requests",
+		"Wait as long as Retry-After says, and send fewer: many queues fit into one POST /v1/queues, and changes " +
+			"come over GET /v1/live. A key has a limit of its own."}
+	kindTooLarge = problemKind{"too-large", 413, "The request is too large",
+		"Send less at a time; detail names the limit."}
+	kindMedia = problemKind{"unsupported-media-type", 415, "Unsupported media type",
+		"Send the Content-Type that detail names."}
 	kindIdempotency = problemKind{"idempotency-mismatch", 422, "Idempotency-Key used before with another body",
 		"Use a new key for a new request; send the very same body to retry one."}
-	kindInternal = problemKind{
-		"internal", 500, "Internal error", "It is in the node's log under the X-Request-Id of the answer.",
-	}
-	kindOverloaded = problemKind{
-		"overloaded", 503, "Too many writes are waiting", "Nothing was written. Try again after Retry-After seconds.",
-	}
-	kindNotReady = problemKind{"not-ready", 503, "This node is not ready", "It is starting or stopping, " +
-		"or has not read its database for a while. Try again after Retry-After seconds, or ask another node."}
-	kindBehind = problemKind{"behind-token", 503, "This node has not caught up", "It does not hold what " +
-		"the token or strong consistency asks for yet. Try again, or read with consistency=eventual."}
+	kindInternal = problemKind{"internal", 500, "Internal error",
+		"It is in the node's log under the X-Request-Id of the answer."}
+	kindOverloaded = problemKind{"overloaded", 503, "Too many writes are waiting",
+		"Nothing was written. Try again after Retry-After seconds."}
+	kindNotReady = problemKind{"not-ready", 503, "This node is not ready",
+		"It is starting or stopping, or has not read its database for a while. Try again after Retry-After " +
+			"seconds, or ask another node."}
+	kindBehind = problemKind{"behind-token", 503, "This node has not caught up",
+		"It does not hold what the token or strong consistency asks for yet. Try again, or read with " +
+			"consistency=eventual."}
 	kindStoreUnavailable = problemKind{"store-unavailable", 503, "The store cannot be reached",
 		"Nothing was changed. Try again after Retry-After seconds."}
-	kindTimeout = problemKind{
-		"timeout", 503, "Took too long", "Narrow the search (a smaller radius, fewer filters) or try again.",
-	}
+	kindTimeout = problemKind{"timeout", 503, "Took too long",
+		"Narrow the search (a smaller radius, fewer filters) or try again."}
 	kindNoPrimary = problemKind{"no-primary", 503, "No primary region at the moment",
 		"Nothing was written. Try again after Retry-After seconds; reads go on."}
-	kindRefused = problemKind{"refused", 409, "A rule refuses this", "Nothing was changed. The rule says " +
-		"what speaks against it; some may be overridden with force, a reason and the region's name as confirm."}
+	kindRefused = problemKind{"refused", 409, "A rule refuses this",
+		"Nothing was changed. The rule says what speaks against it; some may be overridden with force, a reason " +
+			"and the region's name as confirm."}
 	kindNoLeader = problemKind{"no-leader", 503, "The control plane has no leader at the moment",
 		"Nothing was changed. Try again after Retry-After seconds; if it lasts, a majority of the voters is missing."}
 	kindUnknown = problemKind{"outcome-unknown", 504, "The outcome is unknown",
@@ -106,7 +103,7 @@ func problemKinds() []problemKind {
 		kindStoreUnavailable, kindTimeout, kindNoPrimary, kindRefused, kindNoLeader, kindUnknown}
 }
 
-// apiError is an error with a problem of its own.
+// apiError is an error that carries its API problem.
 type apiError struct {
 	kind       problemKind
 	detail     string
@@ -145,8 +142,8 @@ func invalid(field, format string, args ...any) error {
 	return &shortline.InvalidError{Faults: []shortline.FieldError{{Field: field, Detail: fmt.Sprintf(format, args...)}}}
 }
 
-// asAPIError is the one place where errors become problems. What it does not know is internal: 500, and the client is told
-// nothing of it.
+// asAPIError is the only place where errors become problems. An unknown error is internal: the client gets a 500
+// without details.
 func asAPIError(err error) *apiError {
 	var known *apiError
 	var faults *shortline.InvalidError
@@ -188,7 +185,8 @@ func asAPIError(err error) *apiError {
 		}
 	case errors.Is(err, replication.ErrTokenLost):
 		return &apiError{
-			kind: kindTokenLost, detail: "the history that this node serves does not hold what the token stands for; " +
+			kind: kindTokenLost,
+			detail: "the history that this node serves does not hold what the token stands for; " +
 				"drop the token and read again",
 		}
 	case errors.Is(err, replication.ErrBadToken):
@@ -206,7 +204,7 @@ func asAPIError(err error) *apiError {
 		detail: "something went wrong inside; the node's log has it under the X-Request-Id of this answer", cause: err}
 }
 
-// fromEcho turns what the router and its middleware refuse into problems.
+// fromEcho turns errors of the router and its middleware into problems.
 func fromEcho(err *echo.HTTPError) *apiError {
 	switch err.Code {
 	case http.StatusNotFound:
@@ -223,7 +221,7 @@ func fromEcho(err *echo.HTTPError) *apiError {
 	return &apiError{kind: kind, detail: fmt.Sprint(err.Message), cause: err.Internal}
 }
 
-// writeProblem answers with the problem that err stands for.
+// writeProblem responds with the problem of e.
 func writeProblem(w http.ResponseWriter, r *http.Request, e *apiError) error {
 	h, body := w.Header(), append(appendJSON(nil, e.problem()), '\n')
 	prepareLinger(h, r)

@@ -16,7 +16,7 @@ import (
 
 var fuzzNow = time.Date(2026, 11, 23, 9, 0, 0, 0, time.UTC)
 
-// FuzzParseNearby wants of every query either a search that may be run, or a refusal that names a field.
+// FuzzParseNearby checks that every query yields a valid search or a refusal that names a field.
 func FuzzParseNearby(f *testing.F) {
 	for _, raw := range []string{
 		"", "lat=1&lng=2", "lat=40.7580&lng=-73.9855&radius=2km&limit=10", "lat=1&lng=2&radius=1.5mi&tag=a&tag=b" +
@@ -62,7 +62,7 @@ func FuzzParseNearby(f *testing.F) {
 	})
 }
 
-// FuzzCursor wants that a text which is a cursor is the text of that cursor, and that every cursor survives its text.
+// FuzzCursor checks both round trips: from a valid text to a cursor and back, and from a cursor to text and back.
 func FuzzCursor(f *testing.F) {
 	for _, c := range []cursor{{id: "a"}, {query: 1, key: 90.5, mark: geo.Mark(math.Float64bits(0.5)), id: "x.1_-Z"},
 		{query: math.MaxUint64, mark: math.MaxUint64, id: shortline.StoreID(strings.Repeat("x", 64))}} {

@@ -12,13 +12,14 @@ import (
 	"github.com/shortline/shortline/replication"
 )
 
-// burstSeconds is for how many seconds' worth of a rate a client may spend at once.
+// burstSeconds is the size of a burst, in seconds' worth of the rate.
 const burstSeconds = 10
 
-// rate is a limit by the generic cell rate algorithm: a client has one number, the time at which it would have used up nothing.
+// rate is a limit under the generic cell rate algorithm. A client's state is one number: the time at which its
+// allowance is full again.
 type rate struct {
 	name  string
-	every int64 // nanoseconds a request
+	every int64 // nanoseconds per request
 	burst int64 // requests
 }
 
@@ -29,14 +30,15 @@ func newRate(name string, perSecond float64) *rate {
 	return &rate{name, max(int64(1e9/perSecond), 1), max(int64(perSecond*burstSeconds), 1)}
 }
 
-// meter is what one client has used.
+// meter tracks one client's usage.
 type meter struct {
 	at   atomic.Int64 // nanoseconds by the limiter's clock
-	used atomic.Int64 // requests that the other nodes have not been told of
-	told atomic.Bool  // it is among those to be told of
+	used atomic.Int64 // requests not yet shared with other nodes
+	told atomic.Bool  // queued for sharing
 }
 
-// take counts a request, unless that would pass the limit: then wait is after what time it would not. left is how many more may come now.
+// take counts a request and returns how many more are allowed now. If the request would exceed the limit, it is not
+// counted, and wait is the time until it would fit.
 func (m *meter) take(r *rate, now int64) (left, wait int64) {
 	for {
 		at := m.at.Load()
@@ -52,21 +54,21 @@ func (m *meter) take(r *rate, now int64) (left, wait int64) {
 
 const (
 	rateShards = 32
-	// shardMeters is how many clients a shard knows; past it those that used nothing lately are forgotten, which changes nothing for them, and if
-	// all have, newcomers share one meter.
+	// shardMeters is how many clients a shard tracks. A full shard evicts idle clients, which does not affect them. If
+	// none is idle, new clients share one meter.
 	shardMeters = 2048
 )
 
-// sweepEvery is how often a full shard is looked through at most, in nanoseconds.
+// sweepEvery is the minimum interval between scans of a full shard, in nanoseconds.
 const sweepEvery = 50e6
 
-// meters are those of all clients of a kind. It is bounded: about 8 MiB where all are in use.
+// meters holds the meters of all clients of one kind. It takes about 8 MiB when full.
 type meters[K comparable] struct {
-	pick   func(K) uint8 // a shard, evenly
+	pick   func(K) uint8 // picks a shard, evenly
 	shards [rateShards]struct {
 		mu       sync.RWMutex
 		known    map[K]*meter // guarded by mu
-		swept    int64        // guarded by mu; when it was last looked through, which takes some 20 µs
+		swept    int64        // guarded by mu; time of the last scan, which takes about 20 µs
 		overflow meter
 	}
 }
@@ -125,11 +127,11 @@ type Sharer interface {
 	Spend(ctx context.Context, used []replication.Spending) (ahead []time.Duration, err error)
 }
 
-// limiter bounds the requests of each client: by its API key, else by its address.
+// limiter limits each client's requests, by its API key or else by its address.
 //
-// A request is judged by this node's memory alone. Where a Sharer is set, this node tells it of those who used a good part of their burst
-// since they were last told of, ten times a second, and takes over by how much they are ahead in the whole region. So what a client gets
-// from n nodes is its limit, and at most a sixteenth of its burst and a tenth of a second for each of them more.
+// Only this node's memory decides on a request. With a Sharer, the node syncs ten times a second. It reports the
+// clients that used a sixteenth of their burst since their last report, and adopts their usage in the whole region. So
+// n nodes together grant a client its limit. Each node adds at most a sixteenth of the burst and a tenth of a second.
 type limiter struct {
 	byAddress, byKey *rate // nil: no limit
 	addresses        *meters[subnet]
@@ -137,12 +139,12 @@ type limiter struct {
 	share            Sharer // nil: none
 	now              func() time.Time
 	began            time.Time
-	queue            chan told // those to be told of; who finds it full comes next time
+	queue            chan told // clients to share; if it is full, a later request tries again
 	limited          *prometheus.CounterVec
 	failed           prometheus.Counter
 }
 
-// told is a client that others are to be told of.
+// told is a client whose usage is to be shared.
 type told struct {
 	subject string
 	rate    *rate
@@ -155,20 +157,20 @@ func newLimiter(cfg *Config, share Sharer, now func() time.Time, r prometheus.Re
 		share: share, now: now, began: now(), queue: make(chan told, 1024),
 		limited: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "shortline_rate_limited_total",
-			Help: "Requests refused because their sender came too often, by what it was known by: address, key."},
-			[]string{"by"}),
+			Help: "Requests refused because their sender came too often, by what it was known by: address, key.",
+		}, []string{"by"}),
 		failed: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "shortline_rate_share_failures_total",
 			Help: "Times that Redis could not be asked what clients use at other nodes; this node then counts alone."})}
 	l.limited.WithLabelValues("address")
 	l.limited.WithLabelValues("key")
 	r.MustRegister(l.limited, l.failed, prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "shortline_rate_clients", Help: "Addresses and keys whose rate this node keeps in memory."},
-		func() float64 { return float64(l.addresses.count() + l.keys.count()) }))
+		Name: "shortline_rate_clients", Help: "Addresses and keys whose rate this node keeps in memory.",
+	}, func() float64 { return float64(l.addresses.count() + l.keys.count()) }))
 	return l
 }
 
-// subnet is by what an address counts: an IPv6 client has a whole /64.
+// subnet is the rate limit key of an address. An IPv6 client counts as its whole /64.
 type subnet [16]byte
 
 func subnetOf(a netip.Addr) subnet {
@@ -181,7 +183,7 @@ func subnetOf(a netip.Addr) subnet {
 
 func (n subnet) pick() uint8 { return n[15] ^ n[14] ^ n[13]>>3 ^ n[7] ^ n[6] ^ n[5]>>3 ^ n[4] }
 
-// ask counts a request; key is "" where it came without one. r is nil where nothing limits it.
+// ask counts a request. key is "" if it has no API key. r is nil if no limit applies.
 func (l *limiter) ask(addr netip.Addr, key string) (r *rate, left, wait int64) {
 	now := int64(l.now().Sub(l.began))
 	var m *meter
@@ -215,15 +217,15 @@ func (l *limiter) ask(addr netip.Addr, key string) (r *rate, left, wait int64) {
 	return r, left, 0
 }
 
-// owedBursts is how many bursts the region remembers of a client. Nodes let requests in before they hear of each other's.
-// The client must wait for those later, or each node would grant the whole rate. This is enough for some 40 nodes, and
-// keeps the wait to 30 seconds.
+// owedBursts is how many bursts the region remembers of a client. Nodes let requests in before they hear of each
+// other's. The client must wait for those later, or each node would grant the whole rate. This is enough for some 40
+// nodes, and keeps the wait to 30 seconds.
 const owedBursts = 4
 
-// shareEvery is how often other nodes are told.
+// shareEvery is how often usage is shared with other nodes.
 const shareEvery = 100 * time.Millisecond
 
-// run tells the Sharer until ctx ends.
+// run shares usage until ctx ends.
 func (l *limiter) run(ctx context.Context) error {
 	if l.share == nil {
 		return nil
@@ -231,7 +233,7 @@ func (l *limiter) run(ctx context.Context) error {
 	return every(ctx, shareEvery, l.tell)
 }
 
-// tell tells of those who wait for it, and takes over what comes back.
+// tell shares the usage of the queued clients and adopts the region's counts.
 func (l *limiter) tell(ctx context.Context) {
 	var who []told
 	var used []replication.Spending

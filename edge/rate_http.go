@@ -14,8 +14,8 @@ const (
 	headerRatePolicy = "RateLimit-Policy"
 )
 
-// limitRate is the middleware that refuses clients who come too often, with 429. Those of this machine are not counted: a node that is
-// tried out, or stands behind a proxy that it was not told of, would take all clients for one.
+// limitRate is the middleware that answers 429 to clients over their rate limit. It does not count loopback clients.
+// Otherwise a trial node, or one behind an undeclared proxy, would treat all clients as one.
 func (s *Server) limitRate(next echo.HandlerFunc) echo.HandlerFunc {
 	if s.limiter.byAddress == nil && s.limiter.byKey == nil {
 		return next
@@ -28,7 +28,7 @@ func (s *Server) limitRate(next echo.HandlerFunc) echo.HandlerFunc {
 		}
 		key := ""
 		if len(r.Header["Authorization"]) > 0 {
-			if k, err := s.bearer(r); err == nil && k != nil { // a key that is not one counts for its address
+			if k, err := s.bearer(r); err == nil && k != nil { // an invalid key counts against its address
 				key = string(k.ID)
 			}
 		}
@@ -41,9 +41,10 @@ func (s *Server) limitRate(next echo.HandlerFunc) echo.HandlerFunc {
 			reset = wait
 		}
 		h := c.Response().Header()
+		// Assign directly to keep the draft's spelling. Set would canonicalize the names.
 		h[headerRatePolicy] = []string{
 			fmt.Sprintf("%q;q=%d;w=%d", limit.name, limit.burst, max(limit.burst*limit.every/int64(time.Second), 1)),
-		} // as the draft writes it, not as Go would
+		}
 		h[headerRateLimit] = []string{
 			fmt.Sprintf("%q;r=%d;t=%d", limit.name, left, (reset+int64(time.Second)-1)/int64(time.Second)),
 		}
@@ -51,7 +52,8 @@ func (s *Server) limitRate(next echo.HandlerFunc) echo.HandlerFunc {
 			return next(c)
 		}
 		return &apiError{kind: kindRateLimited, retryAfter: time.Duration(wait),
-			detail: "this " + limit.name + " sends more than " + strconv.FormatFloat(1e9/float64(limit.every), 'g', 3,
-				64) + " requests a second; wait as long as Retry-After says"}
+			detail: "this " + limit.name + " sends more than " +
+				strconv.FormatFloat(1e9/float64(limit.every), 'g', 3, 64) +
+				" requests a second; wait as long as Retry-After says"}
 	}
 }

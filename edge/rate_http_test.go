@@ -8,12 +8,12 @@ import (
 	"testing"
 )
 
-// Whoever comes too often gets 429 with the headers that say so, and nobody else does.
+// A client over its limit gets a 429 with the rate limit headers. Other clients do not.
 func TestRateLimit(t *testing.T) {
 	var mu sync.Mutex
-	from := netip.MustParseAddr("203.0.113.1") // whence the document is asked for
+	from := netip.MustParseAddr("203.0.113.1") // the address that fetches the document
 	n := newTestNode(t, func(s *nodeSetup) {
-		s.edge.RateAddress, s.edge.RateKey = 0.5, 0.8 // five, and eight at once
+		s.edge.RateAddress, s.edge.RateKey = 0.5, 0.8 // bursts of five and eight
 		s.edge.Steer.TrustProxies = []netip.Prefix{netip.MustParsePrefix("198.51.100.0/24")}
 		s.from = func() netip.Addr { mu.Lock(); defer mu.Unlock(); return from }
 	})
@@ -22,7 +22,8 @@ func TestRateLimit(t *testing.T) {
 		mu.Lock()
 		defer mu.Unlock()
 		from = netip.MustParseAddr(addr)
-		n.client.Transport.(*checkedTransport).next.(*http.Transport).CloseIdleConnections() // the next request comes over a new connection
+		// The next request uses a new connection.
+		n.client.Transport.(*checkedTransport).next.(*http.Transport).CloseIdleConnections()
 	}
 	const path = "/v1/nearby?lat=0&lng=0"
 	spend := func(t *testing.T, want int, headers ...string) reply {
@@ -91,7 +92,8 @@ func TestRateLimit(t *testing.T) {
 		come("198.51.100.1")
 		spend(t, 5, "X-Forwarded-For: 203.0.113.20")
 		n.get(t, path, "X-Forwarded-For: 203.0.113.21").want(t, 200)
-		n.get(t, path, "X-Forwarded-For: 203.0.113.20, 203.0.113.22").want(t, 200) // what a client puts in front does not count
+		// A hop forged by the client is ignored.
+		n.get(t, path, "X-Forwarded-For: 203.0.113.20, 203.0.113.22").want(t, 200)
 	})
 	t.Run("this machine is not counted", func(t *testing.T) {
 		come("127.0.0.1")

@@ -14,7 +14,8 @@ import (
 	"github.com/shortline/shortline/replication"
 )
 
-// A client may spend its burst at once, then one request each time that is due, and its burst again when it has waited long enough.
+// A client may spend its burst at once, then one request per interval. After a long enough pause it has its burst
+// again.
 func TestRate(t *testing.T) {
 	r := newRate("x", 100)
 	var m meter
@@ -78,7 +79,7 @@ func TestRateMemoryIsBounded(t *testing.T) {
 		t.Fatalf("%d clients are kept", n)
 	}
 	refused := 0
-	for i := range 1000 { // newcomers share what is left, and come in again once the others have been quiet
+	for i := range 1000 { // new clients share one meter until the others are idle
 		if _, wait := m.of(1e9+i, 0).take(r, 0); wait > 0 {
 			refused++
 		}
@@ -140,11 +141,11 @@ func TestRateIsSharedInARegion(t *testing.T) {
 		return taken
 	}
 	one, two := node(), node()
-	if n := spend(one, 2000); n < 1000 || n > 1100 { // some come due while the test runs
+	if n := spend(one, 2000); n < 1000 || n > 1100 { // the allowance refills during the test
 		t.Fatalf("one node let %d in", n)
 	}
 	one.tell(t.Context())
-	first := spend(two, 63) // before it was told of
+	first := spend(two, 63) // before its usage is shared
 	two.tell(t.Context())
 	if n := spend(two, 2000); first != 63 || n > 100 {
 		t.Errorf("another node let %d in, and then %d", first, n)
@@ -164,7 +165,7 @@ func TestRateIsSharedInARegion(t *testing.T) {
 	}
 }
 
-// BenchmarkLimiter is what the limit costs a request that is under it, beside reading the client's address.
+// BenchmarkLimiter measures the limiter's cost for an allowed request, without reading the client's address.
 func BenchmarkLimiter(b *testing.B) {
 	for _, name := range []string{"alone", "shared"} {
 		b.Run(name, func(b *testing.B) {

@@ -23,7 +23,7 @@ type RouteAnswer struct {
 	Region      string        `json:"region" doc:"The region that answered"`
 }
 
-// RouteClient is where the client is taken to be.
+// RouteClient is the client's assumed location.
 type RouteClient struct {
 	Lat    float64 `json:"lat" minimum:"-90" maximum:"90" doc:"Latitude in degrees"`
 	Lng    float64 `json:"lng" minimum:"-180" maximum:"180" doc:"Longitude in degrees"`
@@ -105,13 +105,13 @@ func (s *Server) regionRoutes() []route {
 		{http.MethodGet, "/v1/regions", bare(s.getRegions), operation{
 			id: "regions", tag: "Regions", summary: "Every region as this node sees it", answer: RegionsAnswer{},
 			description: "Role, state, health, lag and nodes of every region. " +
-				"What one node sees is a hint and may be " +
-				"some seconds old; which region takes writes is decided elsewhere.",
+				"What one node sees is a hint and may be some seconds old; " +
+				"which region takes writes is decided elsewhere.",
 			problems: []problemKind{kindMalformed}}},
 	}
 }
 
-// explainRoutes are the operator's: the same answer for anybody else's address.
+// explainRoutes let an operator get the route of any address.
 func (s *Server) explainRoutes(guard echo.MiddlewareFunc) []route {
 	text := func(name, description string) *huma.Param {
 		return &huma.Param{
@@ -188,8 +188,8 @@ func (s *Server) answerRoute(c echo.Context, loc location) error {
 	return s.answer(c, http.StatusOK, "", answer)
 }
 
-// urlOf is urlFor, but for this node's region where no URL is advertised that the visitor can use. Then it is the URL
-// that the visitor came by.
+// urlOf is urlFor with one exception. If this node's region advertises no URL that the visitor can use, it returns the
+// URL that the visitor used.
 func (s *Server) urlOf(c echo.Context, p *regions.Place, key uint64) string {
 	r, t := c.Request(), s.steering
 	base := urlFor(p, key, outsider(r))
@@ -282,7 +282,7 @@ func nodeInfo(n *regions.Node, now time.Time, outside bool) NodeInfo {
 	}
 	switch info.Health {
 	case "healthy", "starting", "unhealthy", "stopping", "dead", "flapping", "silent":
-	default: // of a later version
+	default: // a value from a later version
 		info.Health = "unhealthy"
 	}
 	return info

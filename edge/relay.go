@@ -19,13 +19,13 @@ import (
 )
 
 const (
-	// relayTimeout bounds one read that is passed on, maxRelays how many are under way at a time: past it clients get this
-	// node's own answer.
+	// relayTimeout bounds one relayed read. maxRelays bounds the relayed reads in flight. Beyond it, clients get this
+	// node's own response.
 	relayTimeout = 5 * time.Second
 	maxRelays    = 256
 )
 
-// relayer passes reads on to other nodes.
+// relayer relays reads to other nodes.
 type relayer struct {
 	client *http.Client
 	slots  chan struct{}
@@ -40,7 +40,8 @@ func newRelayer() *relayer {
 			DisableCompression:    true, MaxResponseHeaderBytes: 64 << 10}}}
 }
 
-// noNeighbours keeps relays from link-local addresses: no node is there, but the service by which clouds tell a machine its secrets is.
+// noNeighbours blocks relays to link-local addresses. No node is there, but cloud metadata services are, and they hand
+// out secrets.
 func noNeighbours(_, address string, _ syscall.RawConn) error {
 	if to, err := netip.ParseAddrPort(address); err != nil || to.Addr().Unmap().IsLinkLocalUnicast() ||
 		to.Addr().IsMulticast() {
@@ -49,9 +50,9 @@ func noNeighbours(_, address string, _ syscall.RawConn) error {
 	return nil
 }
 
-// relay answers a read that failed with err because this node cannot serve it: other nodes are asked, the nearest first, until
-// one can. Where this node's database is behind, those of the primary region are asked until one answers or time is up. A node
-// that is asked in this way does not ask another. It returns err where that does not help either.
+// relay answers a read that failed with err because this node cannot serve it. It tries other nodes, nearest first,
+// until one can. If this node's database is behind, it tries the primary region until it answers or time runs out. A
+// relayed read is not relayed again. If nothing helps, relay returns err.
 func (s *steering) relay(c echo.Context, err error, began time.Time) error {
 	switch asAPIError(err).kind.name {
 	case kindNotReady.name, kindStoreUnavailable.name:
@@ -72,8 +73,8 @@ func (s *steering) relay(c echo.Context, err error, began time.Time) error {
 // aheadPause is the time between two attempts to find a node of the primary region that answers.
 const aheadPause = 100 * time.Millisecond
 
-// relayAhead passes a read on to the primary region. While that moves, because it has just died, say, nobody can answer; the read is
-// held for as long as a write would be.
+// relayAhead relays a read to the primary region. No node can answer while the primary moves, as after a failure. The
+// read is then held as long as a write would be.
 func (s *steering) relayAhead(c echo.Context, err error, began time.Time) error {
 	ctx, cancel := context.WithDeadline(c.Request().Context(), began.Add(s.hold))
 	defer cancel()
@@ -97,7 +98,7 @@ func (s *steering) relayAhead(c echo.Context, err error, began time.Time) error 
 	}
 }
 
-// through passes a read on to the node at base. Where that fails before anything was answered, the error wraps err.
+// through relays a read to the node at base. If that fails before the response has begun, the error wraps err.
 func (s *steering) through(c echo.Context, base string, err error) error {
 	select {
 	case s.relays.slots <- struct{}{}:
@@ -131,8 +132,8 @@ func (s *steering) through(c echo.Context, base string, err error) error {
 	return err
 }
 
-// helpers are the base URLs of the nodes that a read may be passed on to, in order: one of each region, this one first, then the
-// nearest that is fit. Those whose memory is old come last: they may lack their database as this node does.
+// helpers returns the base URLs of the nodes to relay to, one per region. This region comes first, then the nearest fit
+// ones. Nodes with stale memory come last, because they may have lost their database too.
 func (s *steering) helpers() []string {
 	v := s.look()
 	places := []*regions.Place{v.Place(s.region)}
@@ -154,8 +155,8 @@ func (s *steering) helpers() []string {
 	return append(fresh, old...)
 }
 
-// ahead is the base URL of a node of the primary region, which lacks nothing that was acknowledged; "" where none is known. own says
-// that it is this region, or the only one.
+// ahead returns the base URL of a node in the primary region, which has every acknowledged write. It returns "" if none
+// is known. own means that this region is the primary or the only region.
 func (s *steering) ahead() (base string, own bool) {
 	v := s.look()
 	for i := range v.Places {
@@ -166,7 +167,7 @@ func (s *steering) ahead() (base string, own bool) {
 	return "", len(v.Places) < 2
 }
 
-// other is the base URL of a node of the region that is ready and is not this one.
+// other returns the base URL of a ready node of the region, other than this node.
 func (s *steering) other(v *regions.View, p *regions.Place) string {
 	if p == nil {
 		return ""
@@ -183,7 +184,7 @@ func (s *steering) other(v *regions.View, p *regions.Place) string {
 func (s *steering) ask(r *http.Request, base string) (*http.Response, error) {
 	to, err := url.Parse(base)
 	if err != nil || to.Scheme != "http" && to.Scheme != "https" || to.Host == "" || to.User != nil ||
-		strings.ContainsAny(base, "?#") { // what is appended has to be the end of the path
+		strings.ContainsAny(base, "?#") { // the appended text must end up in the path
 		return nil, fmt.Errorf("it says that it is at %q, which is no base URL", clip(base))
 	}
 	if via := s.cfg.Reach[to.Host]; via != "" {
@@ -223,16 +224,16 @@ func (s *steering) ask(r *http.Request, base string) (*http.Response, error) {
 	return res, nil
 }
 
-// maxRelayBytes bounds an answer that is passed on; a heat map is the largest.
+// maxRelayBytes bounds a relayed response. A heatmap is the largest.
 const maxRelayBytes = 32 << 20
 
-// closer ends the request with its body.
+// closer cancels the request when its body is closed.
 type closer struct {
 	body   io.Closer
 	cancel context.CancelFunc
 }
 
-// Close is part of io.Closer.
+// Close implements io.Closer.
 func (c closer) Close() error {
 	defer c.cancel()
 	return c.body.Close()

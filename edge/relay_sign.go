@@ -9,8 +9,8 @@ import (
 	"github.com/shortline/shortline/internal/peer"
 )
 
-// relaySigns signs the reads that this node passes on, and checks those of other nodes. Its zero value, that of a
-// node without keys, signs nothing and accepts nothing.
+// relaySigns signs the reads that this node relays, and verifies those of other nodes. A node without keys has the zero
+// value, which signs nothing and accepts nothing.
 type relaySigns struct {
 	signer   *peer.Signer
 	verifier *peer.Verifier
@@ -29,7 +29,7 @@ func newRelaySigns(keys peer.Keys, now func() time.Time) (s relaySigns, err erro
 	return s, err
 }
 
-// sign adds the signature of a visitor's read to the headers with which it is passed on.
+// sign adds the signature of a visitor's read to the headers of the relayed request.
 func (s relaySigns) sign(read *http.Request, h http.Header) {
 	if s.signer != nil {
 		s.signer.Sign(signedPart(read, h), nil, 1, s.now())
@@ -45,8 +45,8 @@ func (s relaySigns) valid(r *http.Request) bool {
 	return refusal == nil
 }
 
-// signedPart is a read without what proxies change: the host, the base path, and how the path is escaped. Its method
-// is none of HTTP, so the signature is worth nothing at a cluster port.
+// signedPart returns a read without what proxies change: the host, the base path, and the path's escaping. Its method
+// is not an HTTP method, so the signature is useless at a cluster port.
 func signedPart(r *http.Request, h http.Header) *http.Request {
 	return &http.Request{
 		Method: "relayed " + r.Method, URL: &url.URL{Path: r.URL.Path, RawQuery: r.URL.RawQuery}, Header: h,

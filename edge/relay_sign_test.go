@@ -10,8 +10,8 @@ import (
 	"github.com/shortline/shortline/regions"
 )
 
-// A node that has used up the limit of its address still has reads answered, if it signs them. They pass a proxy that
-// takes a path off.
+// A node over its address limit can still relay reads if it signs them. The reads pass a proxy that strips a path
+// prefix.
 func TestRelayIsKnownByItsSignature(t *testing.T) {
 	const ours, next, from = "the key of this deployment", "the next key of this deployment", "192.0.2.1"
 	for _, tt := range []struct {
@@ -37,7 +37,7 @@ func TestRelayIsKnownByItsSignature(t *testing.T) {
 				s.edge.RateAddress, s.edge.RelayKeys = 0.1, []string{ours, next}
 			})
 			able.put(t, shortline.Store{ID: "a", Name: "A"})
-			able.visit(from, "/v1/route") // all that the address may ask, for the clock stands
+			able.visit(from, "/v1/route") // uses up the address's limit, because the clock is frozen
 			var again atomic.Int64
 			front := httptest.NewServer(
 				http.StripPrefix("/queues", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

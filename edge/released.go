@@ -5,7 +5,7 @@ import (
 	"github.com/shortline/shortline/replication"
 )
 
-// The first release had these in this package; programs that were written against it go on with them.
+// These aliases keep programs working that were written for the first release, which had the names in this package.
 type (
 	Writer          = replication.Writer
 	Directory       = forward.Directory

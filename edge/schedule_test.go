@@ -27,7 +27,7 @@ const always = `{"open":true,"opens_at":null,"closes_at":null}`
 func opens(at string) string  { return `{"open":false,"opens_at":"` + at + `","closes_at":null}` }
 func closes(at string) string { return `{"open":true,"opens_at":null,"closes_at":"` + at + `"}` }
 
-// TestOpensAndCloses asks for the same stores as the clock moves on, in each way that tells it.
+// TestOpensAndCloses reads the same stores as the clock advances, in every way that shows their opening.
 func TestOpensAndCloses(t *testing.T) {
 	n := newTestNode(t)
 	for i, s := range []shortline.Store{
@@ -56,7 +56,7 @@ func TestOpensAndCloses(t *testing.T) {
 		{84 * 24 * time.Hour, [4]string{3: opens("2027-03-01T08:00:00Z")}},
 	} {
 		now := n.clock.Now()
-		// First as seen from now, then as it is then.
+		// Ask in advance with at=, then again at that time.
 		for _, query := range []string{"&at=" + morning.Add(c.after).Format(time.RFC3339), ""} {
 			if query != "" && morning.Add(c.after).Sub(now) > 14*24*time.Hour {
 				continue
@@ -84,7 +84,7 @@ func TestOpensAndCloses(t *testing.T) {
 	}
 }
 
-// TestStoreAnswersGoStale holds the tag of a store against its opening: it changes with it, and with nothing else.
+// TestStoreAnswersGoStale checks that a store's ETag changes with its opening and with nothing else.
 func TestStoreAnswersGoStale(t *testing.T) {
 	n := newTestNode(t)
 	const path = "/v1/stores/a"
@@ -102,7 +102,7 @@ func TestStoreAnswersGoStale(t *testing.T) {
 	fresh(time.Hour, 304)
 	fresh(13*time.Hour, 200)
 
-	// What was answered can be sent back, with its members of the moment.
+	// A response can be sent back, including its time-dependent members.
 	body := n.get(t, path).want(t, 200).body
 	again := n.write(t, http.MethodPut, path, string(body)).want(t, 200)
 	if again.header.Get("ETag") != tag || string(again.body) != string(body) {
@@ -138,7 +138,7 @@ func TestPutReadsHours(t *testing.T) {
 	}
 }
 
-// TestClockOfThePlace has stores that gave no time zone, or one that says nothing of summer time.
+// TestClockOfThePlace tests stores without a time zone, or with one that has no daylight saving rules.
 func TestClockOfThePlace(t *testing.T) {
 	n := newTestNode(t)
 	const hours = `"hours":"Mo-Fr 08:00-18:00"`
@@ -166,7 +166,8 @@ func TestClockOfThePlace(t *testing.T) {
 			if n.get(t, "/v1/stores/a/stats").json(t, &stats); stats.Timezone != c.zone {
 				t.Errorf("the stats are of the clock of %s", stats.Timezone)
 			}
-			// Moved to Berlin with what was answered, it keeps the clock of Berlin unless it has one of its own.
+			// Send the response back with Berlin's coordinates. The store gets Berlin's time zone unless it has its
+			// own.
 			moved := strings.Replace(strings.Replace(string(rep.body), "40.7587", "52.52", 1), "-73.9787", "13.4", 1)
 			n.write(t, http.MethodPut, "/v1/stores/a", moved).want(t, 200).json(t, &store)
 			if want := map[bool]string{true: "Europe/Berlin",
@@ -177,7 +178,7 @@ func TestClockOfThePlace(t *testing.T) {
 	}
 }
 
-// TestHolidays has Thanksgiving in New York, and a holiday of which nobody knows.
+// TestHolidays tests Thanksgiving in New York, and a holiday that is unknown.
 func TestHolidays(t *testing.T) {
 	n := newTestNode(t)
 	n.put(t, shortline.Store{ID: "york", Name: "A", Lat: 40.7587, Lng: -73.9787, Hours: "Mo-Su 08:00-18:00; PH off",

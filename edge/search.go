@@ -23,13 +23,13 @@ type found struct {
 	queue    liveQueue
 	distance geo.Metres
 	mark     geo.Mark
-	key      float64 // of the ranking
+	key      float64 // sort key of the ranking
 }
 
-// scratch is what one nearby request needs while it is answered; it is used again by the next.
+// scratch holds the buffers of one nearby request. Later requests reuse it.
 type scratch struct {
 	found   []found
-	extras  []*extras // of found, if fields= names any
+	extras  []*extras // one for each of found, if fields= names any
 	body    []byte
 	missing []shortline.StoreID
 }
@@ -61,9 +61,8 @@ func (s *Server) search(
 		sc.found = append(sc.found, found{ref: hit.Ref, slot: sl, distance: hit.Distance, mark: hit.Mark})
 		return true
 	})
-	// The stores lie anywhere in memory. They are not looked at in the midst of the search but one right after the
-	// other when it is over, and what comes next of each is asked for, so that the processor fetches all of it at the
-	// same time.
+	// The stores are scattered in memory. So read them in one loop after the search, and prefetch what each needs next.
+	// The CPU then fetches all of it in parallel.
 	for i := range sc.found {
 		f := &sc.found[i]
 		f.record, f.queue = f.slot.record.Load(), f.slot.live()
@@ -80,13 +79,13 @@ func (s *Server) search(
 	return more, nil
 }
 
-// afterMark bounds a search to what comes after the page before.
+// afterMark limits a search to the stores after the previous page.
 func (q *nearbyQuery) afterMark(st *state) geo.Search {
 	passed := func(ref geo.Ref) bool { return st.record(ref).id <= q.cursor.id }
 	return geo.Search{Within: q.radius, From: q.cursor.mark, Passed: passed}
 }
 
-// searchFiltered is search for stores that pass the filters, which it may have to look for all over the Earth.
+// searchFiltered is search with filters. It may have to scan the whole Earth.
 func (s *Server) searchFiltered(
 	ctx context.Context, st *state, q *nearbyQuery, bounds geo.Search, now time.Time, sc *scratch,
 ) (more bool, err error) {
@@ -102,8 +101,8 @@ func (s *Server) searchFiltered(
 	return more, err
 }
 
-// walk calls yield with the stores that pass the filters, in order of distance, until it returns false or the time for
-// a search is over.
+// walk calls yield with the stores that pass the filters, by distance, until yield returns false or the search times
+// out.
 func (s *Server) walk(
 	ctx context.Context, st *state, q *nearbyQuery, bounds geo.Search, now time.Time, yield func(found) bool,
 ) (err error) {
@@ -140,8 +139,8 @@ func (s *Server) walk(
 // longSearch is how many stores a search may look at before it counts as long.
 const longSearch = 4096
 
-// takeLongSearch waits for one of the few places for long searches: filters that hardly any store passes make a search
-// look at the whole Earth, and those who ask so shall not take the processors from those who ask what is near.
+// takeLongSearch waits for one of the few slots for long searches. A filter that few stores pass makes a search scan
+// the whole Earth. Such searches must not starve ordinary ones of CPU.
 func (s *Server) takeLongSearch(ctx context.Context) (release func(), err error) {
 	bounded, cancel := context.WithTimeout(ctx, s.cfg.ReadLimit)
 	defer cancel()
@@ -153,8 +152,8 @@ func (s *Server) takeLongSearch(ctx context.Context) (release func(), err error)
 	}
 }
 
-// matches tells whether a store passes the filters. A wait or hours that are not known do not pass: absent is not
-// quiet.
+// matches reports whether a store passes the filters. An unknown wait fails max_wait, because no data does not mean no
+// line. Unknown hours fail open_now.
 func (q *nearbyQuery) matches(sl *slot, rec *record, queue liveQueue, now time.Time) bool {
 	a := rec.attrs
 	if q.brand != "" && a.brand != q.brand {
@@ -179,7 +178,7 @@ func (q *nearbyQuery) matches(sl *slot, rec *record, queue liveQueue, now time.T
 	return l.known() && !l.late && l.waitS <= q.maxWait
 }
 
-// when is the time that is asked about.
+// when returns the requested time.
 func (q *nearbyQuery) when(now time.Time) time.Time {
 	if q.future.IsZero() {
 		return now
@@ -187,7 +186,7 @@ func (q *nearbyQuery) when(now time.Time) time.Time {
 	return q.future
 }
 
-// opening is that of a store at the time that is asked about.
+// opening returns a store's opening at the requested time.
 func (q *nearbyQuery) opening(sl *slot, a *attrs, now time.Time) *opening {
 	if q.future.IsZero() {
 		return sl.opening(a, now)
@@ -197,20 +196,20 @@ func (q *nearbyQuery) opening(sl *slot, a *attrs, now time.Time) *opening {
 
 // compareFound orders stores by key, distance and id.
 func compareFound(a, b *found) int {
-	if a.key != b.key || a.mark != b.mark { // ids lie elsewhere
+	if a.key != b.key || a.mark != b.mark { // avoid loading the ids, which are elsewhere in memory
 		return cmp.Or(cmp.Compare(a.key, b.key), cmp.Compare(a.mark, b.mark))
 	}
 	return cmp.Compare(a.record.id, b.record.id)
 }
 
-// afterCursor tells whether a store comes after the page before.
+// afterCursor reports whether a store comes after the previous page.
 func (q *nearbyQuery) afterCursor(f *found) bool {
 	last := &q.cursor
 	return !q.after ||
 		cmp.Or(cmp.Compare(f.key, last.key), cmp.Compare(f.mark, last.mark), cmp.Compare(f.record.id, last.id)) > 0
 }
 
-// worstFirst is a heap of the best stores found so far, the last of them on top.
+// worstFirst is a heap of the best stores so far, with the worst of them on top.
 type worstFirst []found
 
 func (h worstFirst) Len() int           { return len(h) }
@@ -219,8 +218,8 @@ func (h worstFirst) Swap(i, j int)      { h[i], h[j] = h[j], h[i] }
 func (h *worstFirst) Push(x any)        { *h = append(*h, x.(found)) }
 func (h *worstFirst) Pop() any          { panic("unused") }
 
-// searchRanked is search in another order than distance: of all stores within the radius that pass the filters the best
-// are kept. It ends early where no store farther away can be better.
+// searchRanked is search for orders other than distance. It keeps the best stores within the radius that pass the
+// filters. It stops early once no farther store can be better.
 func (s *Server) searchRanked(
 	ctx context.Context, st *state, q *nearbyQuery, now time.Time, sc *scratch,
 ) (more bool, err error) {
@@ -228,7 +227,7 @@ func (s *Server) searchRanked(
 	err = s.walk(ctx, st, q, geo.Search{Within: q.radius}, now, func(f found) bool {
 		full := len(best) > q.limit
 		if full && best[0].key <= q.way(f.distance) {
-			return false // neither this one nor any that is farther away gets in: none waits less than not at all
+			return false // no store from here on can qualify, even with a wait of zero
 		}
 		f.key = q.rankKey(&f, now)
 		switch {
@@ -244,7 +243,7 @@ func (s *Server) searchRanked(
 	return s.cutRanked(q, sc, best), err
 }
 
-// cutRanked puts what was found in order and leaves a page of it.
+// cutRanked sorts the stores found and keeps one page.
 func (s *Server) cutRanked(q *nearbyQuery, sc *scratch, all []found) (more bool) {
 	slices.SortFunc(all, func(a, b found) int { return compareFound(&a, &b) })
 	more = len(all) > q.limit

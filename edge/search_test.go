@@ -18,7 +18,7 @@ type ranked struct {
 	key, distance float64
 }
 
-// Every store within the radius is measured, and sorted by the wait or by the time until one is served there.
+// Brute force measures every store within the radius, and sorts by wait or by travel time plus wait.
 func TestNearbyRankedEqualsBruteForce(t *testing.T) {
 	n := newTestNode(t)
 	random := rand.New(rand.NewPCG(5, 6))
@@ -141,7 +141,7 @@ func TestNearbyAtAFutureTime(t *testing.T) {
 	if got := n.nearby(t, "lat", "10", "lng", "20", "at", at(5), "max_wait", "200"); len(got.Stores) != 0 {
 		t.Errorf("nobody waits less than 200 s at nine, but: %+v", got.Stores)
 	}
-	// The one without a past comes last though it is nearer.
+	// The store without history comes last, although it is nearer.
 	if got := n.nearby(t, "lat", "10", "lng", "20.001", "at", at(7), "sort", "fastest"); !slices.Equal(got.ids(),
 		[]string{"a", "b"}) {
 		t.Errorf("fastest at eleven: %v", got.ids())

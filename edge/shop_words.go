@@ -21,7 +21,7 @@ type lineWords struct {
 	Reported, Short bool
 }
 
-// words tells of the line. now is on the store's clock.
+// words describes the line. now is in the store's time zone.
 func (sh *shop) words(p phrases, now time.Time) lineWords {
 	a, q := sh.record.attrs, sh.slot.live()
 	l := sh.slot.line(a, q, sh.slot.opening(a, now), now)
@@ -96,7 +96,7 @@ type usualHour struct {
 	Now     bool
 }
 
-// usualDay tells of the day of now, which is on the store's clock.
+// usualDay returns the chart for the day of now, which is in the store's time zone.
 func (sh *shop) usualDay(p phrases, now time.Time) usualDay {
 	a, habit := sh.record.attrs, sh.slot.usual()
 	at := func(hour, minute int) time.Time {

@@ -18,41 +18,41 @@ import (
 	"github.com/shortline/shortline/regions"
 )
 
-// Headers that lead clients to the nearest region.
+// Headers that steer clients to the nearest region.
 const (
 	headerNearest    = "Shortline-Nearest-Region"
 	headerNearestURL = "Shortline-Nearest-Url"
 	headerRelayed    = "Shortline-Relayed"
 )
 
-// steeredParam marks a request that was sent here by a redirect: it is not sent on.
+// steeredParam marks a redirected request, so that it is not redirected again.
 const steeredParam = "steered"
 
-// Steer is what a node does when a client reads from it that should use another region.
+// Steer is how a node treats a read from a client that should use another region.
 type Steer string
 
 // The ways to steer.
 const (
 	SteerOff      Steer = "off"
-	SteerHint     Steer = "hint"     // headers tell the better region
-	SteerRedirect Steer = "redirect" // reads are sent there with 307, when it is nearer by a margin
+	SteerHint     Steer = "hint"     // headers name the better region
+	SteerRedirect Steer = "redirect" // reads get a 307 to it, if it is nearer by a margin
 )
 
-// SteerConfig says where the node is and how it leads clients. Its zero value gives hints.
+// SteerConfig says where the node is and how it steers clients. Its zero value gives hints.
 type SteerConfig struct {
 	// Point is where this node's region is.
 	Point geo.Point
 	// URL is the base URL at which clients reach this node.
 	URL string
-	// URLGuessed says that nobody gave URL: it is the address that the node listens at.
+	// URLGuessed means that URL was not configured and is the node's listen address.
 	URLGuessed bool
-	// Steer is how clients are led (SteerHint).
+	// Steer is the steering mode (SteerHint).
 	Steer Steer
-	// Margin is by how much another region must be nearer for a redirect (500 km).
+	// Margin is how much nearer another region must be for a redirect (500 km).
 	Margin geo.Metres
-	// Reach are addresses, host:port, at which this node reaches other nodes' APIs, by those that they tell clients.
+	// Reach maps the host:port that another node advertises to the host:port at which this node reaches its API.
 	Reach map[string]string
-	// TrustProxies are the networks of proxies whose headers about the client count.
+	// TrustProxies are the networks of proxies whose headers about the client are trusted.
 	TrustProxies []netip.Prefix
 }
 
@@ -76,16 +76,16 @@ func (c *SteerConfig) validate() error {
 	return errors.Join(faults...)
 }
 
-// steering knows the regions and leads clients to the right one.
+// steering knows the regions and steers clients to the right one.
 type steering struct {
 	cfg    SteerConfig
 	region regions.ID
 	look   func() *regions.View
-	single bool                               // no other region is known, nor will be
+	single bool                               // no other region will ever be known
 	geoIP  func(netip.Addr) (geo.Point, bool) // nil: none
 	relays *relayer
 	signs  relaySigns
-	hold   time.Duration // for how long a read may wait for the primary region
+	hold   time.Duration // how long a read may wait for the primary region
 
 	steered *prometheus.CounterVec
 }
@@ -145,8 +145,8 @@ func (s *steering) route(v *regions.View, loc location, buf []regions.Choice) re
 	return v.Route(regions.Client{Point: loc.at, Key: regions.ClientKey(key)}, buf)
 }
 
-// urlFor is the base URL of a region for a client: that of one of its ready nodes, the same for the same client. It is
-// empty where no node has one that the client can use.
+// urlFor returns the base URL of one of a region's ready nodes. The same client gets the same node. The result is empty
+// if no node has a URL that the client can use.
 func urlFor(p *regions.Place, key uint64, outside bool) string {
 	var other string
 	ready := make([]string, 0, 16)
@@ -163,8 +163,8 @@ func urlFor(p *regions.Place, key uint64, outside bool) string {
 	return ready[key%uint64(len(ready))]
 }
 
-// Elsewhere is part of Elsewhere: other nodes of this region first if clients may still come to it, then the other regions in the
-// order of a route.
+// Elsewhere implements Elsewhere. It lists another node of each fit region, including this region, in the order of a
+// route.
 func (s *steering) Elsewhere(near *geo.Point) []LiveRegion {
 	at := s.cfg.Point
 	if near != nil {
@@ -184,8 +184,8 @@ func (s *steering) Elsewhere(near *geo.Point) []LiveRegion {
 	return out
 }
 
-// steer is the middleware around reads. It takes the mark of a redirect off the query, leads clients to a better region by
-// headers or redirects, and passes a read that this node cannot serve on to one that can.
+// steer is the middleware around reads. It strips the redirect marker from the query and steers clients to a better
+// region, by headers or redirects. If this node cannot serve a read, it relays the read to one that can.
 func (s *Server) steer(next echo.HandlerFunc) echo.HandlerFunc {
 	return func(c echo.Context) error {
 		r := c.Request()
@@ -209,7 +209,7 @@ func (s *Server) steer(next echo.HandlerFunc) echo.HandlerFunc {
 	}
 }
 
-// steerable tells whether a path is a read that any region can serve. Live updates are led by their own messages.
+// steerable reports whether a path is a read that any region can serve. Live updates are steered by their own messages.
 func steerable(path string) bool {
 	switch path {
 	case "/v1/nearby", "/v1/search", "/v1/stores", "/v1/stores/:id", "/v1/stores/:id/queue", "/v1/stores/:id/stats",
@@ -232,8 +232,8 @@ func cutParameter(raw, name string) (rest string, found bool) {
 	return strings.Join(kept, "&"), found
 }
 
-// better sets headers that tell a region which should serve the client rather than this one. It returns where to redirect
-// to, empty if the request is to be served here. A request that is fixed has been sent here by another region and stays.
+// better sets headers that name a better region for the client. It returns the redirect target, or "" to serve the
+// request here. fixed means that another region sent the request here, so it stays.
 func (s *steering) better(r *http.Request, h http.Header, fixed bool) string {
 	if s.cfg.Steer == SteerOff || s.single {
 		return ""
@@ -249,8 +249,8 @@ func (s *steering) better(r *http.Request, h http.Header, fixed bool) string {
 		return ""
 	}
 	best := &route.Choices[0]
-	if best.Place.ID == s.region || loc.source == sourceRegion && best.Distance > s.cfg.Margin &&
-		here(&route, s.region).Fault == regions.Fit {
+	if best.Place.ID == s.region ||
+		loc.source == sourceRegion && best.Distance > s.cfg.Margin && here(&route, s.region).Fault == regions.Fit {
 		return ""
 	}
 	base := urlFor(best.Place, regions.ClientKey(network(loc.addr)), outsider(r))
@@ -259,7 +259,8 @@ func (s *steering) better(r *http.Request, h http.Header, fixed bool) string {
 	}
 	h[headerNearest], h[headerNearestURL] = []string{string(best.Place.ID)}, []string{base}
 	own := here(&route, s.region)
-	if s.cfg.Steer != SteerRedirect || fixed || len(r.Header["Authorization"]) > 0 || // clients do not send a key on to another host
+	// Clients drop the key on a redirect to another host.
+	if s.cfg.Steer != SteerRedirect || fixed || len(r.Header["Authorization"]) > 0 ||
 		own != nil && own.Fault == regions.Fit && best.Distance+s.cfg.Margin > own.Distance {
 		s.steered.WithLabelValues("hint").Inc()
 		return ""
@@ -275,7 +276,7 @@ func (s *steering) better(r *http.Request, h http.Header, fixed bool) string {
 	return target
 }
 
-// here returns the choice that is this node's own region, nil where it is not among them.
+// here returns the choice for this node's region, or nil if the route lacks it.
 func here(r *regions.Route, id regions.ID) *regions.Choice {
 	for i := range r.Choices {
 		if r.Choices[i].Place.ID == id {
@@ -285,7 +286,7 @@ func here(r *regions.Route, id regions.ID) *regions.Choice {
 	return nil
 }
 
-// placeOfQuery is what lat and lng of a query say, nil if they do not say a place.
+// placeOfQuery returns the point in a query's lat and lng, or nil if there is no valid one.
 func placeOfQuery(r *http.Request) *geo.Point {
 	if !strings.Contains(r.URL.RawQuery, "lat=") {
 		return nil

@@ -94,7 +94,8 @@ func TestRouteOfClient(t *testing.T) {
 	geoIP := func(a netip.Addr) (geo.Point, bool) { return tokyo, a == netip.MustParseAddr("203.0.113.9") }
 	trusting := newTestNode(t, inUSEast(&p, trustLoopback), func(s *nodeSetup) { s.geoIP = geoIP })
 	wary := newTestNode(t, inUSEast(&p), func(s *nodeSetup) { s.geoIP = geoIP })
-	const fromUS, fromEU, fromAP = "us-east eu-west ap-northeast", "eu-west us-east ap-northeast", "ap-northeast eu-west us-east"
+	const fromUS, fromEU, fromAP = "us-east eu-west ap-northeast", "eu-west us-east ap-northeast",
+		"ap-northeast eu-west us-east"
 	for _, tt := range []struct {
 		name, query string
 		headers     []string
@@ -173,7 +174,8 @@ func TestRegions(t *testing.T) {
 func TestSteer(t *testing.T) {
 	var p planet
 	p.usual()
-	const inLondon, inNewYork, inTokyo = "/v1/nearby?lat=51.5&lng=-0.1", "/v1/nearby?lat=40.7&lng=-74", "/v1/nearby?lat=35.7&lng=139.7&radius=2km"
+	const inLondon, inNewYork, inTokyo = "/v1/nearby?lat=51.5&lng=-0.1", "/v1/nearby?lat=40.7&lng=-74",
+		"/v1/nearby?lat=35.7&lng=139.7&radius=2km"
 	mode := func(m edge.Steer) func(*edge.SteerConfig) {
 		return func(c *edge.SteerConfig) { c.Steer = m }
 	}
@@ -197,8 +199,8 @@ func TestSteer(t *testing.T) {
 		t.Errorf("redirected to %s", got)
 	}
 	redirect.get(t, inNewYork).want(t, 200)
-	redirect.get(t, "/v1/stores/none").wantProblem(t, 404, "not-found") // where the client is is not known
-	// Not again, not with a key, not by a little, and never a write.
+	redirect.get(t, "/v1/stores/none").wantProblem(t, 404, "not-found") // the client's location is unknown
+	// There is no redirect after a redirect, with a key, for a small gain, or for a write.
 	for _, again := range []string{"&steered=eu-west", "&steered="} {
 		if got := redirect.get(t, inTokyo+again).want(t, 200).
 			header.Get("Shortline-Nearest-Region"); got != "ap-northeast" {
@@ -215,7 +217,7 @@ func TestSteer(t *testing.T) {
 	p.usual()
 	redirect.put(t, shortline.Store{ID: "a", Name: "A", Lat: 35.7, Lng: 139.7})
 	redirect.report(t, "a", `{"length":1}`)
-	// A region that is not fit sends everybody away, and when none is, nobody.
+	// An unfit region sends every client away, unless no region is fit.
 	drained := &regions.State{
 		Regions: map[regions.ID]regions.RegionState{"us-east": {Point: virginia, Duty: regions.Draining}},
 	}
@@ -241,7 +243,7 @@ func TestSteerConfig(t *testing.T) {
 	}
 }
 
-// TestRelay: a node without a snapshot has its reads answered by another, once, and two such nodes do not go round in circles.
+// A node without a snapshot relays its reads to another node, once. Two such nodes do not form a loop.
 func TestRelay(t *testing.T) {
 	var p planet
 	p.usual()
@@ -259,12 +261,13 @@ func TestRelay(t *testing.T) {
 		rep.token(t)
 	}
 	lame.get(t, "/v1/stores/none").wantProblem(t, 404, "not-found")
-	lame.write(t, "PUT", "/v1/stores/b", `{"name":"B","lat":1,"lng":1}`).wantProblem(t, 503, "not-ready") // never a write
+	// A write is never relayed.
+	lame.write(t, "PUT", "/v1/stores/b", `{"name":"B","lat":1,"lng":1}`).wantProblem(t, 503, "not-ready")
 	lame.get(t, "/v1/nearby?lat=40.7&lng=-74", "Shortline-Relayed: eu-west", lenientRequest).wantProblem(t,
 		503, "not-ready")
 	lame.get(t, "/healthz").wantProblem(t, 503, "not-ready")
 
-	// Two lame nodes that take each other for able.
+	// Two unready nodes believe that the other is ready.
 	var hops atomic.Int64
 	other := newTestNode(t, func(s *nodeSetup) { s.edge.Region, s.view = "ap-northeast", p.view.Load }, lameness)
 	proxy := countingProxy(t, other.api, &hops)
@@ -276,7 +279,7 @@ func TestRelay(t *testing.T) {
 	p.set(nil, regionNode("us-east", virginia, lame.api), regionNode("ap-northeast", tokyo, "http://127.0.0.1:1"))
 	lame.get(t, "/v1/nearby?lat=40.7&lng=-74").wantProblem(t, 503, "not-ready")
 
-	// One that is reached elsewhere than where clients reach it.
+	// This node is reached at another address than clients use.
 	far := newTestNode(t, inUSEast(&p, func(c *edge.SteerConfig) {
 		c.Reach = map[string]string{"eu.example:443": strings.TrimPrefix(able.api, "http://")}
 	}), lameness)
@@ -284,7 +287,7 @@ func TestRelay(t *testing.T) {
 	far.get(t, "/v1/stores/a", lenientRequest).want(t, 200)
 }
 
-// oldFeed is that of a node whose memory is as it was an hour ago.
+// oldFeed is the feed of a node whose memory is an hour stale.
 type oldFeed struct{ edge.Follower }
 
 func (f oldFeed) Applied() *replication.Applied {
@@ -293,8 +296,8 @@ func (f oldFeed) Applied() *replication.Applied {
 	return &a
 }
 
-// TestRelayMissing: a node that has read nothing for a while does not know that a store is missing. It asks others until one can tell, and
-// passes over those that are no better off.
+// A node with stale memory cannot know that a store is missing. It asks other nodes until one knows, and skips those
+// that are stale too.
 func TestRelayMissing(t *testing.T) {
 	var p planet
 	p.usual()
@@ -326,7 +329,8 @@ func TestRelayMissing(t *testing.T) {
 	}
 }
 
-// What another node says of itself decides where a read goes, and no more: not to other paths, not where redirects lead, not to neighbours.
+// An advertised URL selects only the node that gets a read. A relay must not reach other paths, redirect targets or
+// link-local addresses.
 func TestRelayStaysWithNodes(t *testing.T) {
 	var p planet
 	p.usual()
@@ -365,7 +369,7 @@ func TestRelayStaysWithNodes(t *testing.T) {
 	}
 }
 
-// TestRelayBehind: a session whose node stays behind is answered by the primary region, and by no other.
+// If a session's node stays behind, only the primary region answers for it.
 func TestRelayBehind(t *testing.T) {
 	var p planet
 	p.usual()
@@ -394,8 +398,7 @@ func TestRelayBehind(t *testing.T) {
 	}
 }
 
-// TestRelayHoldsWhileThePrimaryMoves: a session whose node has lost its database, and the primary region, is answered once there is
-// another primary.
+// A session's node has lost both its database and the primary region. The read is answered once there is a new primary.
 func TestRelayHoldsWhileThePrimaryMoves(t *testing.T) {
 	var p planet
 	p.usual()
@@ -460,7 +463,7 @@ func countingProxy(t *testing.T, target string, count *atomic.Int64) string {
 	return "http://" + l.Addr().String()
 }
 
-// TestExplainRoute: an operator asks for any address or place; nobody else does.
+// Only an operator may ask for the route of any address or location.
 func TestExplainRoute(t *testing.T) {
 	var p planet
 	p.usual()

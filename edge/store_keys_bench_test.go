@@ -11,8 +11,8 @@ import (
 	"github.com/shortline/shortline/replication"
 )
 
-// BenchmarkKeyUses takes an hour's notes of use through database, feed and catalog. The time for each key must not
-// grow with their number.
+// BenchmarkKeyUses sends an hour's key uses through the database, feed and catalog. The time per key must not grow with
+// the number of keys.
 func BenchmarkKeyUses(b *testing.B) {
 	for _, count := range []int{5000, 50_000} {
 		b.Run(fmt.Sprint(count), func(b *testing.B) {

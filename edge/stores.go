@@ -20,7 +20,7 @@ import (
 	"github.com/shortline/shortline/replication"
 )
 
-// pathParam is a part of the path, decoded: the router leaves it as it came where the client escaped more than it had to.
+// pathParam returns a decoded path parameter. The router leaves it encoded if the client escaped more than necessary.
 func pathParam(c echo.Context, name string) string {
 	text := c.Param(name)
 	if c.Request().URL.RawPath == "" {
@@ -45,10 +45,11 @@ func storeNotFound(id shortline.StoreID) error {
 	return fmt.Errorf("store %s: %w", id, shortline.ErrNotFound)
 }
 
-// oldMemory is the age from which memory does not tell that a store does not exist: it may have come since.
+// oldMemory is the age at which memory is too stale to say that a store does not exist. The store may have been created
+// since.
 const oldMemory = 5 * time.Second
 
-// missing is the answer where memory has no such store.
+// missing returns the error for a store that is not in memory.
 func missing(id shortline.StoreID, pos *position) error {
 	if time.Since(pos.applied.At) < oldMemory {
 		return storeNotFound(id)
@@ -58,8 +59,8 @@ func missing(id shortline.StoreID, pos *position) error {
 			"try again, or ask another node", id, pos.applied.At.UTC().Format(time.RFC3339))}
 }
 
-// etag is the entity tag of a store as it is answered: it is another one as soon as the row, what is learned (0: nothing is
-// told of it), or what is said of the opening changes.
+// etag returns the entity tag of a store's response. It changes with the row, the learned service time and the opening.
+// learned is 0 if the response does not show it.
 func etag(rev uint64, learned uint32, o *opening) string {
 	b := append(strconv.AppendUint([]byte{'"'}, rev, 10), '-')
 	if learned > 0 {
@@ -74,7 +75,7 @@ func etag(rev uint64, learned uint32, o *opening) string {
 	return string(append(b, '"'))
 }
 
-// StoreAnswer is one store with what is true at the moment.
+// StoreAnswer is one store with its current opening.
 type StoreAnswer struct {
 	shortline.Store
 	Open     *bool      `json:"open" nullable:"true" doc:"Whether it is open now; null where its hours are not known, or whether today is a holiday on which they depend"`
@@ -82,7 +83,7 @@ type StoreAnswer struct {
 	ClosesAt *time.Time `json:"closes_at" nullable:"true" doc:"When it closes, on its own clock; null while it is closed, and where that is not within two weeks or not known"`
 }
 
-// answerOf is the answer for a store as it is stored.
+// answerOf builds the response for a store from the database.
 func answerOf(store *shortline.Store, o *opening) *StoreAnswer {
 	a := &StoreAnswer{Store: *store}
 	if zone, derived := almanac.ZoneOf(store); derived {
@@ -100,7 +101,7 @@ func answerOf(store *shortline.Store, o *opening) *StoreAnswer {
 	return a
 }
 
-// openingOf is the opening of a store as it is in the database, of which memory may have another version.
+// openingOf returns the opening of a store from the database. Memory may have another version of the store.
 func (s *Server) openingOf(store *shortline.Store, now time.Time) *opening {
 	a := attrs{schedule: scheduleOf(store)}
 	if st := s.catalog.current.Load(); st != nil {
@@ -112,7 +113,7 @@ func (s *Server) openingOf(store *shortline.Store, now time.Time) *opening {
 	return a.schedule.openingAt(now)
 }
 
-// readStore is what every read of one store begins with: the store in memory, and the position that it was read at.
+// readStore begins every read of one store. It returns the store from memory and the position of the read.
 func (s *Server) readStore(c echo.Context) (*slot, *record, position, error) {
 	r := c.Request()
 	id, badID := pathID(c)
@@ -134,7 +135,7 @@ func (s *Server) readStore(c echo.Context) (*slot, *record, position, error) {
 	return sl, rec, pos, nil
 }
 
-// writeStore is what every write of one store begins with: its id, and the key that has the scope.
+// writeStore begins every write of one store. It returns the store's id and the API key, which must have the scope.
 func (s *Server) writeStore(c echo.Context, scope shortline.Scope) (shortline.StoreID, *shortline.Key, error) {
 	r := c.Request()
 	id, err := pathID(c)
@@ -160,7 +161,7 @@ func (s *Server) getStore(c echo.Context) error {
 	tag := etag(rec.rev, learned, sl.opening(rec.attrs, now))
 	s.cover(&pos)
 	h := c.Response().Header()
-	h.Set("Cache-Control", "no-cache") // keep it, but ask whether it is still the same
+	h.Set("Cache-Control", "no-cache") // cache, but revalidate
 	h.Set(headerToken, pos.token)
 	if etagMatches(r.Header.Get("If-None-Match"), tag) {
 		h.Set("ETag", tag)
@@ -172,7 +173,9 @@ func (s *Server) getStore(c echo.Context) error {
 	if err != nil {
 		return storeUnavailable(err)
 	}
-	if len(rows) == 0 { // deleted, and the feed is yet to say so; or the database has started anew, and replays what memory has
+	// Either the store is deleted and the feed lags, or the database has restarted and is still replaying what memory
+	// has.
+	if len(rows) == 0 {
 		if t, err := s.feed.Ahead(ctx); err != nil || t.Less(pos.applied.Shows) {
 			return storeUnavailable(err)
 		}
@@ -228,8 +231,7 @@ func (s *Server) putStore(c echo.Context) error {
 	return s.answer(c, status, "", answerOf(&store, o))
 }
 
-// readHours puts the hours and the time zone of a store into the form in which they are stored, and reports every fault of
-// the store.
+// readHours normalizes a store's hours and time zone for storage, and reports every fault of the store.
 func readHours(store *shortline.Store) error {
 	if _, err := shortline.LoadTimezone(store.Timezone); err != nil {
 		if _, ok := almanac.ZoneNamed(store.Timezone); ok { // "GMT Standard Time"

@@ -40,8 +40,8 @@ func selfSigned(t testing.TB) (*tls.Config, *x509.CertPool) {
 		NextProtos: []string{"h2", "http/1.1"}, MinVersion: tls.VersionTLS12}, pool
 }
 
-// The public port over TLS: HTTP/2 and 1.1, with the header that keeps browsers there, and live updates over a WebSocket and both kinds of
-// event streams.
+// TestTLS tests the public port over TLS: HTTP/2 and HTTP/1.1, the HSTS header, a WebSocket and both kinds of event
+// stream.
 func TestTLS(t *testing.T) {
 	cfg, pool := selfSigned(t)
 	n := newTestNode(t, func(s *nodeSetup) { s.tls = cfg })

@@ -12,8 +12,8 @@ import (
 	"github.com/shortline/shortline/internal/span"
 )
 
-// tracedEdge is span.Handler for the public port. A trace of somebody who is not trusted is linked to and not gone on with: others do not
-// decide what is recorded here.
+// tracedEdge is span.Handler for the public port. It links to an untrusted caller's trace instead of continuing it, so
+// outsiders do not decide what is recorded.
 func (s *Server) tracedEdge(h http.Handler, provider trace.TracerProvider) http.Handler {
 	return span.Handler(h, provider, otelhttp.WithPublicEndpointFn(func(r *http.Request) bool {
 		addr, err := netip.ParseAddrPort(r.RemoteAddr)
@@ -21,7 +21,7 @@ func (s *Server) tracedEdge(h http.Handler, provider trace.TracerProvider) http.
 	}))
 }
 
-// describe tells the request's span, where it has one that is recorded, what the router has found out.
+// describe adds the routing result to the request's span, if that is being recorded.
 func (s *Server) describe(c echo.Context, id string) {
 	recorded := span.Of(c.Request().Context())
 	if recorded == nil {

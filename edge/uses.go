@@ -13,22 +13,23 @@ import (
 )
 
 const (
-	// useStep is how exactly it is kept when a key was used: the hour. So a key makes a write an hour, however many requests and nodes it has.
+	// useStep is the precision of a key's last use. A key causes one write an hour, whatever the number of requests and
+	// nodes.
 	useStep = time.Hour
 	// maxUses is how many go into one write, and usePause the time between two writes. All tills use their keys in
 	// the first minute of an hour, and reports must not wait behind that.
 	maxUses, usePause = 50, 50 * time.Millisecond
 )
 
-// keyUses gathers which API keys were used, and has them kept with the keys. Nothing of it is on the path of a request but a look at the
-// key, and a lock the first time in an hour. It has an entry a key at most. Uses that a node has not
-// written when it stops are forgotten with it.
+// keyUses collects which API keys were used and stores that with the keys. A request pays only a check of the key, and
+// a lock until that hour's use is stored. There is at most one entry per key. Unwritten uses are lost when the node
+// stops.
 type keyUses struct {
 	mu sync.Mutex
-	at map[shortline.KeyID]time.Time // guarded by mu; the hours that are not kept yet
+	at map[shortline.KeyID]time.Time // guarded by mu; hours not stored yet
 }
 
-// note takes a use of a key, as the feed has it.
+// note records a use. key is the version from the feed.
 func (u *keyUses) note(key *shortline.Key, now time.Time) {
 	hour := now.UTC().Truncate(useStep)
 	if key.LastUsedAt != nil && !key.LastUsedAt.Before(hour) {
@@ -42,7 +43,7 @@ func (u *keyUses) note(key *shortline.Key, now time.Time) {
 	u.at[key.ID] = hour
 }
 
-// run writes now and then until ctx ends.
+// run writes the uses periodically until ctx ends.
 func (u *keyUses) run(ctx context.Context, interval time.Duration, w replication.Writer, log *slog.Logger) error {
 	return every(ctx, interval, func(ctx context.Context) {
 		if err := u.write(ctx, w); err != nil && ctx.Err() == nil {
@@ -51,7 +52,7 @@ func (u *keyUses) run(ctx context.Context, interval time.Duration, w replication
 	})
 }
 
-// write has the uses kept. Those that were not stay, to be tried again.
+// write stores the uses. After a failure they stay for a retry.
 func (u *keyUses) write(ctx context.Context, w replication.Writer) error {
 	u.mu.Lock()
 	at := u.at
@@ -68,7 +69,7 @@ func (u *keyUses) write(ctx context.Context, w replication.Writer) error {
 			for id, hour := range u.at { // noted meanwhile
 				at[id] = hour
 			}
-			u.at = at // what was written of it changes nothing the second time
+			u.at = at // writing a use twice is harmless
 			return err
 		}
 		if len(ids) == maxUses {

@@ -25,7 +25,7 @@ func (w *usesWriter) Submit(_ context.Context, write replication.Write) (replica
 	return replication.Result{}, replication.Token{}, nil
 }
 
-// Uses that could not be written stay, and come in writes of bounded size; what is known already is not noted.
+// Uses that could not be written are retried, in writes of bounded size. A use that is already stored is not recorded.
 func TestKeyUsesAreTriedAgain(t *testing.T) {
 	var u keyUses
 	now := time.Date(2026, 11, 23, 9, 59, 0, 0, time.UTC)
@@ -39,7 +39,7 @@ func TestKeyUsesAreTriedAgain(t *testing.T) {
 	if err := u.write(t.Context(), w); err == nil {
 		t.Fatal("a failure is not told")
 	}
-	u.note(&shortline.Key{ID: "0"}, now.Add(time.Hour)) // newer than what is to be tried again
+	u.note(&shortline.Key{ID: "0"}, now.Add(time.Hour)) // newer than the pending retry
 	w.failAfter = 10
 	if err := u.write(t.Context(), w); err != nil {
 		t.Fatal(err)

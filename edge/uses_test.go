@@ -9,7 +9,7 @@ import (
 	"github.com/shortline/shortline/replication"
 )
 
-// Which hour a key was last used in is shown with the key, and takes one write an hour, however often it is used.
+// A key shows the hour of its last use. That costs one write an hour, however often the key is used.
 func TestKeyUses(t *testing.T) {
 	n := newTestNode(t, func(s *nodeSetup) { s.edge.KeyUses = time.Millisecond })
 	n.put(t, shortline.Store{ID: "a", Name: "A"})

@@ -71,14 +71,13 @@ var proxyHeaders = []string{"X-Forwarded-For", "X-Real-Ip", "Forwarded", headerP
 // proxied tells whether a request shows signs of a proxy, trusted or not. An nginx with no settings adds no header,
 // but speaks HTTP/1.0.
 func proxied(r *http.Request) bool {
-	return !r.ProtoAtLeast(1, 1) || slices.ContainsFunc(proxyHeaders, func(h string) bool {
-		return len(r.Header[h]) > 0
-	})
+	return !r.ProtoAtLeast(1, 1) ||
+		slices.ContainsFunc(proxyHeaders, func(h string) bool { return len(r.Header[h]) > 0 })
 }
 
-// outsider tells whether a loopback address would lead the visitor to the wrong machine. It goes by the host that was
-// asked for, since a visitor at a container's published port connects from another address and is at home.
-// It believes anybody's headers, so it must not decide what a visitor may do.
+// outsider reports whether a loopback address would lead the visitor to the wrong machine. It uses the requested host,
+// because a local visitor at a container's published port connects from another address. It trusts anybody's headers,
+// so it must not be used for access control.
 func outsider(r *http.Request) bool {
 	if !isLoopbackHost(r.Host) || !isLoopbackHost(cmp.Or(forwarded(r, headerHost), r.Host)) {
 		return true
@@ -89,7 +88,7 @@ func outsider(r *http.Request) bool {
 	return proxied(r) && forwarded(r, headerHost) == ""
 }
 
-// shownURL is a node's base URL as a visitor is told it: empty where it is on loopback and the visitor is outside.
+// shownURL returns a node's base URL for a visitor, or "" if it is on loopback and the visitor is outside.
 func shownURL(base string, outside bool) string {
 	if outside && loopbackURL(base) {
 		return ""

@@ -74,7 +74,7 @@ func TestOwnURL(t *testing.T) {
 	}
 }
 
-// Every place that tells a visitor of this machine a loopback address tells an outsider none.
+// Wherever a local visitor gets a loopback address, an outsider gets none.
 func TestOutsidersHearOfNoLoopback(t *testing.T) {
 	var p planet
 	addrs := func(n *regions.Node) { n.Addrs = []netip.Addr{netip.MustParseAddr("127.0.0.1")} }
