@@ -12,39 +12,39 @@ import (
 )
 
 const (
-	// maxLength ends every line; people are put off long before.
+	// maxLength caps every line. People stop joining long before that.
 	maxLength = 40
-	// patience is the length at which half of those who come walk on.
+	// patience is the length at which half of the arrivals do not join.
 	patience = 14
-	// rush is the share of a shop's capacity that is asked for at the height of the day, where popularity is 1.
+	// rush is the peak demand as a share of capacity, for a shop with popularity 1.
 	rush = 0.80
-	// stale is the age from which a state says nothing about now any more, and a new one is drawn.
+	// stale is the age at which a state is discarded and a new one is drawn.
 	stale = time.Hour
 	// stride is the longest time for which the demand is taken as constant.
 	stride = time.Minute
-	// moodPeriod is how long a local whim lasts: a bus tour, a shower of rain.
+	// moodPeriod is how long a local swing in demand lasts, such as from a bus tour or a rain shower.
 	moodPeriod = 20 * time.Minute
 )
 
 // opening tells whether a store is open at a local time; *shortline.Hours is one.
 type opening interface{ OpenAt(local time.Time) bool }
 
-// shop is what does not change about one store.
+// shop holds the fixed properties of one store.
 //
-// Its line is a birth and death process: people come as a Poisson stream and walk on the more likely the longer the line
-// is; each of the counters serves one person at a time, for an exponential time. serviceS is the pace of the whole line
-// when all counters are busy (so a line of n takes n × serviceS, as shortline.Wait has it), hence one counter takes
-// counters × serviceS for a person.
+// Its line is a birth-death process. People arrive as a Poisson stream, and the longer the line, the fewer join it.
+// Each counter serves one person at a time, for an exponential time. serviceS is the pace of the whole line when all
+// counters are busy, so a line of n takes n × serviceS, as in shortline.Wait. One counter therefore takes counters ×
+// serviceS for a person.
 type shop struct {
 	zone       *time.Location
 	hours      opening // nil: always open
 	popularity float64 // lognormal, median 1
 	counters   int     // 1 to 3
 	serviceS   float64
-	hash       uint64 // of the id: what makes two stores in the same street differ
+	hash       uint64 // hash of the id; makes two stores in the same street differ
 }
 
-// state is a shop's line at a time. The zero state knows nothing yet.
+// state is a shop's line at a time. The zero state means unknown.
 type state struct {
 	length int
 	at     time.Time
@@ -67,8 +67,8 @@ func newShop(id shortline.StoreID, zone *time.Location, hours opening, serviceS 
 	}
 }
 
-// step moves a line from st to now. A state that is unknown, from the future or stale is replaced by a draw from the
-// distribution that the line would settle in, if the demand of now lasted.
+// step advances a line from st to now. If st is unknown, in the future or stale, step draws a new state from the
+// stationary distribution for the current demand.
 func (s *shop) step(st state, now time.Time, r *rand.Rand) state {
 	age := now.Sub(st.at)
 	if st.at.IsZero() || age < 0 || age > stale {
@@ -83,7 +83,7 @@ func (s *shop) step(st state, now time.Time, r *rand.Rand) state {
 	return st
 }
 
-// run plays the events of some seconds of constant demand (people a second).
+// run simulates some seconds of constant demand (people a second).
 func (s *shop) run(length int, seconds, demand float64, r *rand.Rand) int {
 	for {
 		in, out := demand*joining(length), s.serving(length)
@@ -119,7 +119,7 @@ func (s *shop) settled(demand float64, r *rand.Rand) int {
 	return 0 // only by rounding
 }
 
-// joining is the share of arrivals that do not mind a line of length.
+// joining returns the share of arrivals who join a line of this length.
 func joining(length int) float64 {
 	if length >= maxLength {
 		return 0
@@ -128,12 +128,12 @@ func joining(length int) float64 {
 	return 1 / (1 + f*f*f)
 }
 
-// serving is how many people a second are done.
+// serving returns how many people are served per second.
 func (s *shop) serving(length int) float64 {
 	return float64(min(length, s.counters)) / (float64(s.counters) * s.serviceS)
 }
 
-// demand is how many people a second come at the time; none while the shop is closed.
+// demand returns how many people arrive per second. It is 0 while the shop is closed.
 func (s *shop) demand(now time.Time) float64 {
 	local := now.In(s.zone)
 	if s.hours != nil && !s.hours.OpenAt(local) {
@@ -143,20 +143,18 @@ func (s *shop) demand(now time.Time) float64 {
 	return rush / s.serviceS * s.popularity * mood * busyness(local)
 }
 
-// knot is a point of a curve over the hours of a day, straight lines between.
+// knot is a point of a piecewise linear curve over the hours of a day.
 type knot struct{ hour, level float64 }
 
-// Both curves begin and end at the same level, so that midnight is no step.
+// Both curves begin and end at the same level, so demand does not jump at midnight.
 var (
 	weekday = []knot{
-		{0, 0.05}, {4, 0.03}, {5.5, 0.15}, {7, 0.75}, {8.25, 1.15}, {9.25, 0.95}, {10.5, 0.55},
-		{11.5, 0.60}, {12.75, 0.95},
-		{14, 0.55}, {15.5, 0.75}, {17, 0.55}, {18.5, 0.45}, {20, 0.30}, {22, 0.14}, {24, 0.05},
+		{0, 0.05}, {4, 0.03}, {5.5, 0.15}, {7, 0.75}, {8.25, 1.15}, {9.25, 0.95}, {10.5, 0.55}, {11.5, 0.60},
+		{12.75, 0.95}, {14, 0.55}, {15.5, 0.75}, {17, 0.55}, {18.5, 0.45}, {20, 0.30}, {22, 0.14}, {24, 0.05},
 	}
 	weekend = []knot{
 		{0, 0.05}, {4, 0.03}, {6.5, 0.12}, {8, 0.40}, {9.5, 0.85}, {10.75, 1.10}, {12, 0.90},
-		{13.5, 0.75}, {15.5, 0.90},
-		{17, 0.60}, {19, 0.40}, {21, 0.28}, {22.5, 0.15}, {24, 0.05},
+		{13.5, 0.75}, {15.5, 0.90}, {17, 0.60}, {19, 0.40}, {21, 0.28}, {22.5, 0.15}, {24, 0.05},
 	}
 )
 
@@ -175,7 +173,7 @@ func busyness(local time.Time) float64 {
 	return a.level + (b.level-a.level)*(hour-a.hour)/(b.hour-a.hour)
 }
 
-// uniform maps a hash and a purpose to [0, 1), the same every time (the finisher of SplitMix64).
+// uniform maps a hash and a purpose to [0, 1) deterministically, with the finalizer of SplitMix64.
 func uniform(hash, purpose uint64) float64 {
 	x := hash + (purpose+1)*0x9e3779b97f4a7c15
 	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9

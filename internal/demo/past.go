@@ -14,14 +14,14 @@ const (
 	readings = 4
 )
 
-// Past invents the hours before a simulation began, by the same model, so that what is made of the past (profiles, forecasts) can be
-// looked at at once. Nothing of it is stored. It may be used from any goroutine.
+// Past invents the hours before a simulation began, with the same model, so that profiles and forecasts are available
+// at once. It stores nothing, and is safe for concurrent use.
 type Past struct {
 	shops map[shortline.StoreID]shop
 	began time.Time
 }
 
-// NewPast is that of the stores before the hour of now.
+// NewPast returns the history of the stores before the hour that contains now.
 func NewPast(stores []shortline.Store, now time.Time) (*Past, error) {
 	p := &Past{shops: make(map[shortline.StoreID]shop, len(stores)), began: now.Truncate(time.Hour)}
 	open := newOpener()
@@ -35,8 +35,8 @@ func NewPast(stores []shortline.Store, now time.Time) (*Past, error) {
 	return p, nil
 }
 
-// Rollups returns the hours of a store in [from, to) that lie before the simulation began, in order of time; none for a store that is
-// not simulated. The same hour is the same whenever it is asked for.
+// Rollups returns a store's hours in [from, to) that precede the simulation, in order of time. It returns none for a
+// store that is not simulated. The same hour always gives the same result.
 func (p *Past) Rollups(id shortline.StoreID, from, to time.Time) []shortline.Rollup {
 	s, ok := p.shops[id]
 	if !ok {

@@ -21,7 +21,7 @@ const (
 	defaultFillRate = 4000
 	// tick is how often updates are sent; a rate below BatchSize/tick makes smaller batches, not fewer.
 	tick = 250 * time.Millisecond
-	// restless is the least time between two looks at one store.
+	// restless is the minimum time between two checks of one store.
 	restless = 10 * time.Second
 	// looksPerUpdate bounds the work of a tick where hardly any line moves.
 	looksPerUpdate = 10
@@ -31,22 +31,22 @@ const (
 	backoffMax    = 30 * time.Second
 )
 
-// Submit takes the next lengths of some stores, at most BatchSize of them and each store at most once. The lengths are
-// absolute and ObservedAt is zero, so sending a batch again does no harm. It may keep the slice. An error means that the
-// batch has to be sent again; a store that is gone is no error, or the simulator would never get past it.
+// Submit takes the new lengths of at most BatchSize distinct stores, and may keep the slice. The lengths are absolute
+// and ObservedAt is zero, so resending a batch is harmless. An error means that the batch must be sent again. A deleted
+// store must not cause an error, or the simulator would retry forever.
 type Submit func(ctx context.Context, updates []shortline.QueueUpdate) error
 
 // Config sets how lively the simulation is. The zero value works.
 type Config struct {
-	// Rate is the most updates a second over all stores, once each has had its first; 0: 200.
+	// Rate limits the updates per second over all stores, once each has its first reading. 0 means 200.
 	Rate float64
-	// FillRate is the most first readings a second; 0: 4000. What submit takes is the other limit.
+	// FillRate limits the first readings per second. 0 means 4000. The speed of submit also limits them.
 	FillRate float64
-	// Seed chooses the dice. Two simulators with the same seed and stores that are run at the same times do the same.
+	// Seed is the random seed. Two simulators with the same seed and stores behave alike if they run at the same times.
 	Seed uint64
-	// Now is the clock that the stores live by; nil: time.Now. The pace of sending is not taken from it.
+	// Now is the stores' clock. Nil means time.Now. It does not affect the pace of sending.
 	Now func() time.Time
-	// Log gets changes of state; nil: they are dropped.
+	// Log receives changes of state. Nil discards them.
 	Log *slog.Logger
 }
 
@@ -58,19 +58,19 @@ func (c Config) Validate() error {
 		v    float64
 	}{{"rate", c.Rate}, {"fill rate", c.FillRate}} {
 		if math.IsNaN(f.v) || math.IsInf(f.v, 0) || f.v < 0 {
-			errs = append(errs,
-				fmt.Errorf("the %s of the simulation is %v, it must be a number of updates a second, "+
-					"or 0 for the default", f.name, f.v))
+			errs = append(errs, fmt.Errorf(
+				"the %s of the simulation is %v, it must be a number of updates a second, or 0 for the default",
+				f.name, f.v))
 		}
 	}
 	return errors.Join(errs...)
 }
 
-// Simulator moves the lines of a fixed set of stores. It overwrites what else is reported for them.
+// Simulator moves the lines of a fixed set of stores. It overwrites other reports for them.
 type Simulator struct {
 	cfg    Config
 	submit Submit
-	lines  []line // in the order in which they are looked at, over and over
+	lines  []line // checked round-robin, in this order
 	next   int    // the line to look at next
 	rng    *rand.Rand
 }
@@ -80,11 +80,11 @@ type line struct {
 	id       shortline.StoreID
 	shop     shop
 	state    state
-	reported int // the length that submit took last; -1: none yet
+	reported int // the last length that submit accepted; -1: none yet
 }
 
-// New prepares a simulation of the stores and starts nothing. Where a store has no time zone its longitude has to do; where
-// it has no hours it is always open. Stores that pass Validate are never refused.
+// New prepares a simulation of the stores and starts nothing. A store without a time zone gets one from its longitude.
+// A store without hours is always open. Stores that pass Validate are never refused.
 func New(cfg Config, stores []shortline.Store, submit Submit) (*Simulator, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
@@ -97,7 +97,7 @@ func New(cfg Config, stores []shortline.Store, submit Submit) (*Simulator, error
 	cfg.Log = cmp.Or(cfg.Log, slog.New(slog.DiscardHandler))
 	s := &Simulator{cfg: cfg, submit: submit, rng: rand.New(rand.NewPCG(cfg.Seed, 0)), lines: make([]line, len(stores))}
 	open := newOpener()
-	// Neighbours in the list are neighbours on the map; shuffled, every region moves all the time.
+	// Neighbours in the list are neighbours on the map. Shuffle them, so that every region always has changes.
 	for i, at := range s.rng.Perm(len(stores)) {
 		shop, err := open.shop(&stores[i])
 		if err != nil {
@@ -108,7 +108,7 @@ func New(cfg Config, stores []shortline.Store, submit Submit) (*Simulator, error
 	return s, nil
 }
 
-// opener makes shops of stores, which share time zones and hours.
+// opener turns stores into shops, and lets them share time zones and hours.
 type opener struct {
 	zones map[string]*time.Location
 	hours map[string]opening
@@ -148,10 +148,12 @@ func zoneOf(st *shortline.Store, cache map[string]*time.Location) (*time.Locatio
 	return loc, nil
 }
 
-// Run gives every store a first reading at the fill rate, then sends what changes, spread evenly, until ctx ends; then it
-// returns nil. It starts no goroutine and must not be called twice. A store is sent only when its length differs from what
-// submit took last. While submit fails, Run tries all stores of the batch again (it may have arrived all the same), ever more
-// slowly, with their lengths of that moment: nothing that submit did not take counts as sent.
+// Run sends a first reading for every store at the fill rate. Then it sends changes, evenly spread, until ctx ends, and
+// returns nil. It starts no goroutine and must not be called twice.
+//
+// A store is sent only if its length differs from the last one that submit accepted. While submit fails, Run retries
+// with backoff and with current lengths. It resends every store of the batch, because the failed batch may have
+// arrived. An update counts as sent only once submit accepts it.
 func (s *Simulator) Run(ctx context.Context) error {
 	s.cfg.Log.Info("simulation starts", "stores", len(s.lines), "rate", s.cfg.Rate)
 	t := time.NewTicker(tick)
@@ -164,7 +166,7 @@ func (s *Simulator) Run(ctx context.Context) error {
 		if !filled {
 			rate = s.cfg.FillRate
 		}
-		// Unused allowance is lost, but for the fraction: a quiet time is not followed by a burst.
+		// Only the fraction of an unused allowance carries over, so no burst follows a quiet time.
 		_, fraction := math.Modf(allowance)
 		allowance = fraction + rate*tick.Seconds()
 		budget := int(allowance)
@@ -189,8 +191,8 @@ func (s *Simulator) Run(ctx context.Context) error {
 	}
 }
 
-// collect looks at the next stores until budget of them have changed, and returns those in batches. It looks at each store
-// at most once, and never sooner than restless after the last time on average.
+// collect checks the next stores until it finds budget changed ones, and returns those in batches. It checks each store
+// at most once. On average, at least restless passes between two checks of a store.
 func (s *Simulator) collect(budget int, filled bool) [][]*line {
 	looks := budget
 	if filled {
@@ -215,7 +217,7 @@ func (s *Simulator) collect(budget int, filled bool) [][]*line {
 	return out
 }
 
-// deliver hands a batch to submit until it takes it; false means that ctx ended before that.
+// deliver retries a batch until submit accepts it. It returns false if ctx ends first.
 func (s *Simulator) deliver(ctx context.Context, batch []*line) bool {
 	wait := backoffMin
 	for failures := 0; ; failures++ {

@@ -15,19 +15,19 @@ import (
 	"github.com/shortline/shortline"
 )
 
-// sent is one call of submit that was taken.
+// sent is one successful call of submit.
 type sent struct {
 	at      time.Time
 	updates []shortline.QueueUpdate
 }
 
-// counter stands for the node: it takes batches and keeps the lengths.
+// counter is a fake node. It takes batches and keeps the lengths.
 type counter struct {
 	mu    sync.Mutex // guards all below
 	taken []sent
 	last  map[shortline.StoreID]int
 	calls int
-	fail  func(ctx context.Context) error // if set, is asked first, without mu
+	fail  func(ctx context.Context) error // if set, it is called first, without mu
 }
 
 func (c *counter) submit(ctx context.Context, updates []shortline.QueueUpdate) error {
@@ -98,13 +98,13 @@ func start(t *testing.T, s *Simulator) (stop func()) {
 	}
 }
 
-// pass lets d go by, and what is due at its end happen too.
+// pass advances the time by d, and lets everything run that is due by then.
 func pass(d time.Duration) {
 	time.Sleep(d)
 	synctest.Wait()
 }
 
-// wait stands for work that minds its context.
+// wait simulates work that honours its context.
 func wait(ctx context.Context, d time.Duration) error {
 	select {
 	case <-ctx.Done():
@@ -114,7 +114,7 @@ func wait(ctx context.Context, d time.Duration) error {
 	}
 }
 
-// at is a clock that shows the time when the bubble's stands at its start, and runs along with it.
+// at returns a clock that starts at when and advances with the bubble's clock.
 func at(when time.Time) func() time.Time {
 	begin := time.Now()
 	return func() time.Time { return when.Add(time.Since(begin)) }
@@ -172,7 +172,7 @@ func TestFirstReadings(t *testing.T) {
 func TestUpdatesAreBoundedSpreadAndReal(t *testing.T) {
 	for _, c := range []struct {
 		rate  float64
-		delay time.Duration // that submit takes
+		delay time.Duration // how long submit takes
 	}{{0, 0}, {200, 0}, {37.5, 0}, {0.8, 0}, {1000, 0}, {200, 400 * time.Millisecond}} {
 		t.Run(fmt.Sprintf("rate %v, delay %v", c.rate, c.delay), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -208,7 +208,7 @@ func TestUpdatesAreBoundedSpreadAndReal(t *testing.T) {
 	}
 }
 
-// checkChanges fails where a store was told the length that it had been told last.
+// checkChanges fails if a store was sent the same length twice in a row.
 func checkChanges(t *testing.T, all []sent) {
 	t.Helper()
 	last := map[shortline.StoreID]int{}
@@ -225,8 +225,8 @@ func checkChanges(t *testing.T, all []sent) {
 	}
 }
 
-// checkRate fails where any second saw more than rate, give or take one update, or one tick's worth if submit is slow; and
-// where far fewer came, although the morning has more changes than that to tell.
+// checkRate fails if any second had more than rate updates. It tolerates one more, or one tick's worth if submit is
+// slow. It also fails if there were far fewer, since the morning has enough changes to reach the rate.
 func checkRate(t *testing.T, got []sent, rate float64, exact bool) {
 	t.Helper()
 	most := rate + 1

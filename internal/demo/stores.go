@@ -1,10 +1,10 @@
-// Package demo is what a newcomer sees when there are no stores of their own yet: some 12,000 invented coffee houses of
-// one fictional chain in real cities all over the world, and a simulator that moves the lines of any set of stores with a
+// Package demo provides data for newcomers who have no stores yet. It has about 12,000 invented coffee houses of one
+// fictional chain, in real cities all over the world. Its simulator moves the lines of any set of stores with a
 // believable daily rhythm.
 //
-// It promises that the stores pass Normalize and Validate and keep their ids, that the simulator is a pure function of its
-// seed and of the times at which it is run, and that it never sends more than its rate. It knows the domain only: not who
-// stores the updates, and no HTTP. Nothing else may depend on the chain being there.
+// It promises that the stores pass Normalize and Validate and keep their ids. The simulator depends only on its seed
+// and on the times at which it runs, and never exceeds its rate. The package knows only the domain, not storage or
+// HTTP. No other code may assume that the chain exists.
 package demo
 
 import (

@@ -1,4 +1,5 @@
-// Package durable replaces files so that a crash of the machine, whenever it comes, leaves the old one or the new one, whole.
+// Package durable replaces files atomically. A machine crash at any moment leaves the whole old file or the whole new
+// one.
 package durable
 
 import (
@@ -8,8 +9,8 @@ import (
 	"syscall"
 )
 
-// WriteFile writes a file of mode 0600, or replaces it. It is on disk when this returns nil; else what was there stays. Nobody else
-// may write the same one meanwhile.
+// WriteFile creates or replaces a file, with mode 0600. If it returns nil, the file is on disk. After an error the old
+// file stays, unless only the final sync of the folder failed. Callers must not write the same path concurrently.
 func WriteFile(path string, data []byte) error {
 	f, err := os.OpenFile(path+".new", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err != nil {
@@ -25,7 +26,7 @@ func WriteFile(path string, data []byte) error {
 	return SyncFolder(filepath.Dir(path))
 }
 
-// SyncFolder makes the names in a folder durable. File systems that cannot do that say EINVAL, and are left alone.
+// SyncFolder makes the names in a folder durable. It ignores EINVAL from file systems that cannot do that.
 func SyncFolder(path string) error {
 	d, err := os.Open(path)
 	if err != nil {

@@ -8,7 +8,7 @@ func Desc(name, help string, labels ...string) *prometheus.Desc {
 	return prometheus.NewDesc(name, help, labels, nil)
 }
 
-// New makes a collector of what read tells, which is of some of descs.
+// New returns a collector that calls read on each scrape. read may report any subset of descs.
 func New(read func(Out), descs ...*prometheus.Desc) prometheus.Collector {
 	return collector{read, descs}
 }
@@ -26,15 +26,15 @@ func (c collector) Describe(ch chan<- *prometheus.Desc) {
 	}
 }
 
-// Out takes what was read.
+// Out receives the values of a scrape.
 type Out chan<- prometheus.Metric
 
-// Set tells a gauge's value.
+// Set reports a gauge's value.
 func (o Out) Set(d *prometheus.Desc, v float64, labels ...string) {
 	o <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, v, labels...)
 }
 
-// Flag tells 1 or 0.
+// Flag reports 1 if on is true, and otherwise 0.
 func (o Out) Flag(d *prometheus.Desc, on bool, labels ...string) {
 	o.Set(d, map[bool]float64{true: 1}[on], labels...)
 }

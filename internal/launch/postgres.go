@@ -19,19 +19,19 @@ import (
 	"time"
 )
 
-// oldest is the oldest version of PostgreSQL that has all that Shortline uses.
+// oldest is the oldest version of PostgreSQL with all the features that Shortline uses.
 const oldest = 15
 
-// programs have to lie in one folder. A wrapper such as Debian's /usr/bin/pg_basebackup chooses a version itself.
+// programs must all be in one folder, because a wrapper such as Debian's /usr/bin/pg_basebackup picks its own version.
 var programs = []string{"postgres", "initdb", "pg_basebackup", "pg_rewind", "pg_controldata", "pg_waldump"}
 
-// Postgres is the folder of PostgreSQL's programs, and the user to run them as: nil for this process' own.
+// Postgres is the folder of PostgreSQL's programs, and the user to run them as. A nil user means the current one.
 type Postgres struct {
 	Bin string
 	As  *syscall.Credential
 
 	named    string    // the only folder to look in; "": PATH and the usual places
-	versions *sync.Map // from the major versions that were found to their folders
+	versions *sync.Map // maps each major version found to its folder
 }
 
 // Of returns the programs of a major version. It also finds one that was installed after FindPostgres.
@@ -65,8 +65,8 @@ func DataVersion(data string) int {
 	return Major(string(text))
 }
 
-// FindPostgres looks in the folder, or for "" in PATH and the usual places. The first in PATH wins, else the newest.
-// The error says what is missing and how to get it.
+// FindPostgres looks in bin or, if bin is "", in PATH and the usual places. It prefers the first in PATH, then the
+// newest. The error says what is missing and how to get it.
 func FindPostgres(bin string) (Postgres, error) {
 	as, err := account("postgres")
 	if err != nil {
@@ -103,7 +103,7 @@ func (p Postgres) search() (first, remark string) {
 	return first, remark
 }
 
-// account is whom PostgreSQL runs as, since it refuses to run as root; nil for an ordinary user.
+// account returns the user to run PostgreSQL as, since it refuses to run as root. It returns nil if we are not root.
 func account(name string) (*syscall.Credential, error) {
 	if os.Geteuid() != 0 {
 		return nil, nil
@@ -145,7 +145,7 @@ func Major(text string) int {
 	return n
 }
 
-// VersionOf is the major version that a program tells of itself.
+// VersionOf returns the major version that a program reports.
 func VersionOf(program string) (int, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()
@@ -156,7 +156,7 @@ func VersionOf(program string) (int, error) {
 	return Major(string(out)), nil
 }
 
-// Command is one of the programs, run as the right user and out of reach of this process' PG* variables.
+// Command prepares one of the programs to run as the right user, without this process's PG* variables.
 func (p Postgres) Command(program string, args ...string) *exec.Cmd {
 	cmd := exec.Command(filepath.Join(p.Bin, program), args...)
 	cmd.Dir = "/"
@@ -173,7 +173,7 @@ func (p Postgres) Own(path string) error {
 	return os.Chown(path, int(p.As.Uid), int(p.As.Gid))
 }
 
-// Reaches returns an error if that user may not enter the folder or one above it.
+// Reaches returns an error if the server's user may not enter the folder or one of its parents.
 func (p Postgres) Reaches(dir string) error {
 	if p.As == nil {
 		return nil
@@ -204,8 +204,8 @@ func (p Postgres) Reaches(dir string) error {
 	}
 }
 
-// LockFile are the lines of a data folder's postmaster.pid: the process first, the port fourth, the socket's folder
-// fifth, the ids of the shared memory seventh, the state eighth.
+// LockFile returns the lines of a data folder's postmaster.pid. Counting from 1, they hold the process id (1), the port
+// (4), the socket's folder (5), the shared memory ids (7) and the state (8).
 func LockFile(data string) ([]string, error) {
 	text, err := os.ReadFile(filepath.Join(data, "postmaster.pid"))
 	if err != nil {
@@ -218,8 +218,8 @@ func LockFile(data string) ([]string, error) {
 	return lines, nil
 }
 
-// Settings is the text of a file of settings: what the servers of regions have in common, and own, which wins. They are
-// ready for failovers and rewinds, and quick to notice that a peer is gone.
+// Settings returns the text of a settings file: the defaults for all regions' servers, overridden by own. The defaults
+// support failovers and rewinds, and detect a dead peer quickly.
 func Settings(own map[string]string) string {
 	all := map[string]string{
 		"password_encryption":                 "scram-sha-256",
@@ -229,15 +229,15 @@ func Settings(own map[string]string) string {
 		"lc_messages":                         "C", // the agent reads the log
 		"wal_level":                           "replica",
 		"hot_standby":                         "on",
-		"hot_standby_feedback":                "off", // a stale one would keep dead rows on the primary
-		"max_standby_streaming_delay":         "1s",  // nodes ask again what is cancelled; the feed waits for replay
+		"hot_standby_feedback":                "off", // a stale standby would keep dead rows on the primary
+		"max_standby_streaming_delay":         "1s",  // nodes retry cancelled queries; the feed waits for replay
 		"wal_log_hints":                       "on",  // for pg_rewind
 		"synchronous_commit":                  "on",
 		"max_connections":                     "200",
 		"max_wal_senders":                     "16",
 		"max_replication_slots":               "16",
 		"wal_keep_size":                       "512MB",
-		"max_slot_wal_keep_size":              "4GB", // what a region that is away may cost the primary
+		"max_slot_wal_keep_size":              "4GB", // bounds the WAL kept for an absent region
 		"wal_sender_timeout":                  "3s",
 		"wal_receiver_timeout":                "3s",
 		"wal_receiver_status_interval":        "1s",
@@ -257,7 +257,8 @@ func Lines(settings map[string]string) string {
 	return b.String()
 }
 
-// QuoteSetting is for files of settings, and for ALTER SYSTEM with text that has no backslash: it knows no escapes.
+// QuoteSetting quotes a value for a settings file. It also suits ALTER SYSTEM if the text has no backslash, because
+// that statement has no escapes.
 func QuoteSetting(s string) string {
 	return "'" + strings.NewReplacer(`\`, `\\`, "'", "''").Replace(s) + "'"
 }

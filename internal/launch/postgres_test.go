@@ -39,7 +39,7 @@ func TestFindPostgres(t *testing.T) {
 	}
 }
 
-// install puts programs into a folder that say that they are of a version.
+// install fills a folder with fake programs that report the given version.
 func install(t *testing.T, dir, version string) {
 	t.Helper()
 	for _, program := range programs {
@@ -48,7 +48,7 @@ func install(t *testing.T, dir, version string) {
 	}
 }
 
-// A data folder gets the version that made it, also one that is installed later.
+// A data folder gets the version that made it, even if that version is installed later.
 func TestFor(t *testing.T) {
 	if _, err := account("postgres"); err != nil {
 		t.Skip(err)

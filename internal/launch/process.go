@@ -1,5 +1,5 @@
-// Package launch starts programs on this machine: any program that has to end with this process, and PostgreSQL's as
-// the user who may run them.
+// Package launch starts programs that must end with this process. It also runs PostgreSQL's programs as a suitable
+// user.
 //
 // It promises that on Linux a program gets a signal when this process dies, however it dies. It must not know what the
 // programs are for.
@@ -21,7 +21,7 @@ type Process struct {
 	Err    error         // may be read once Exited is closed
 }
 
-// Running tells whether the program has not ended yet; a stopped one counts. There may be no process.
+// Running reports whether the program has not ended yet. A stopped program counts as running. p may be nil.
 func (p *Process) Running() bool {
 	if p == nil {
 		return false
@@ -34,11 +34,11 @@ func (p *Process) Running() bool {
 	}
 }
 
-// Start starts cmd in a process group of its own, so that Ctrl-C in a terminal does not reach it. Whoever waits for
-// Exited joins its goroutine. Its descendants may keep its output open for cmd.WaitDelay after its end (2 s).
+// Start starts cmd in its own process group, so that Ctrl-C in a terminal does not reach it. Waiting for Exited joins
+// its goroutine. After the program ends, its descendants may keep its output open for cmd.WaitDelay (2 s).
 //
-// On Linux it gets the signal death when this process dies (0: none). The kernel sends that when the thread dies that
-// forked it, so the goroutine that forks stays locked to its thread until the program has ended. If enter is set, it is
+// On Linux the program gets the signal death (0: none) when this process dies. The kernel sends it when the forking
+// thread dies, so the forking goroutine stays locked to its thread until the program ends. If enter is set, it is
 // called on that thread first, and the thread ends with the program.
 func Start(cmd *exec.Cmd, death syscall.Signal, enter func() error) (*Process, error) {
 	cmd.SysProcAttr = cmp.Or(cmd.SysProcAttr, new(syscall.SysProcAttr))
@@ -72,7 +72,8 @@ func Start(cmd *exec.Cmd, death syscall.Signal, enter func() error) (*Process, e
 	return p, nil
 }
 
-// Run runs cmd to its end. If ctx ends first, or this process dies, it is killed; the error is then the cause of ctx.
+// Run runs cmd to completion. If ctx ends first, Run kills the program and returns the cause of ctx. The program is
+// also killed if this process dies.
 func Run(ctx context.Context, cmd *exec.Cmd) error {
 	p, err := Start(cmd, syscall.SIGKILL, nil)
 	if err != nil {

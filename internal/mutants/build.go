@@ -18,7 +18,7 @@ const (
 	programName = "mutants.test"
 )
 
-// Env makes a process of a build be this mutant.
+// Env returns the environment variable that activates this mutant in a process.
 func (m Mutant) Env() string { return variable + "=" + m.Name }
 
 // Build builds the command in the working folder with the mutants in it, and returns the program.

@@ -14,7 +14,7 @@ import (
 	"strings"
 )
 
-// beside is the file that each package gets.
+// beside is the extra file that each mutated package gets.
 const beside = `
 
 import (
@@ -37,8 +37,8 @@ var (
 	mutated     = regexp.MustCompile(`\bmutated\b`)
 )
 
-// edit returns the files that the mutants change, with the edits of all of them, and for each package a new file that
-// reads which mutant a process is.
+// edit applies the edits of all mutants and returns the changed files. It adds a file to each package that reads which
+// mutant is active.
 func edit(root fs.FS, all []Mutant) (map[string]string, error) {
 	type piece struct {
 		from, to int

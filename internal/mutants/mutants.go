@@ -21,26 +21,26 @@ import (
 	"time"
 )
 
-// Mutant is one safeguard broken.
+// Mutant is one broken safeguard.
 type Mutant struct {
 	Name  string // what is broken, in words
 	Edits []Edit
-	// Tests are those that must fail, as -run takes them ("TestContract/Stores"), each with a part of what it says.
+	// Tests maps each test that must fail to a part of its output. Names are as for -run ("TestContract/Stores").
 	Tests map[string]string
 }
 
-// Edit is a piece of the source and what it becomes. In Broken, mutated is true in the mutant's processes alone.
-// For SQL there is mutatedText(mutated, text, old, new), which replaces old in these processes.
+// Edit is a piece of the source and its replacement. In Broken, mutated is true only in the mutant's processes. For SQL
+// there is mutatedText(mutated, text, old, new), which replaces old in those processes.
 type Edit struct {
 	File   string // from the root of the module
 	Text   string // the file has it exactly once
 	Broken string
 }
 
-// Check runs the tests of the package in the working folder once for each mutant, in a process of its own. They must fail,
-// and must pass in the same build without a mutant. It calls t.Parallel after it has started the build, so that other
-// tests run meanwhile. shared is added to the environment of the processes and names what they share: with it they run one
-// after another.
+// Check runs the tests of the package in the working folder once for each mutant, in a separate process. They must fail
+// with the mutant, and pass in the same build without it. Check calls t.Parallel after starting the build, so that
+// other tests run meanwhile. shared holds environment variables that name resources shared by the processes. If there
+// are any, the processes run one after another.
 func Check(t *testing.T, all []Mutant, shared ...string) {
 	t.Helper()
 	dir, built := t.TempDir(), make(chan error, 1)
@@ -110,7 +110,7 @@ func run(t *testing.T, program string, m Mutant, env []string) (code int, out st
 		patterns = append(patterns, "^"+strings.Join(parts, "$/^")+"$")
 	}
 	args := []string{"-test.v", "-test.run", strings.Join(patterns, "|")}
-	if end, ok := t.Deadline(); ok { // before this process has to end
+	if end, ok := t.Deadline(); ok { // time out before this process does
 		args = append(args, "-test.timeout", (time.Until(end) * 9 / 10).String())
 	}
 	cmd := exec.CommandContext(t.Context(), program, args...)

@@ -20,7 +20,7 @@ func g(n int) bool { return n > 1 }
 	for _, test := range []struct {
 		name    string
 		mutants []Mutant
-		want    string // "": part of the error
+		want    string // part of the edited file; "" if err is expected
 		err     string
 	}{
 		{"two in one file", []Mutant{one("n > 1", "n > 1 || mutated"), one("n > 0", "mutated || n > 0")},
@@ -46,7 +46,7 @@ func g(n int) bool { return n > 1 || (mutantOfProcess == "n > 1") }`, ""},
 	}
 }
 
-// Only a test that fails with the words that were foretold has noticed.
+// A test notices a mutant only if it fails with the expected words.
 func TestJudge(t *testing.T) {
 	m := Mutant{Tests: map[string]string{"TestA": "lost", "TestB/b": "twice"}}
 	const failed = `--- FAIL: TestA (0.1s)

@@ -28,10 +28,11 @@ type Client struct {
 	scheme    string
 }
 
-// ErrNoCall says that the other end does not serve a path, as one of an older version does not serve a newer one.
+// ErrNoCall says that the peer does not serve a path, for example because it runs an older version.
 var ErrNoCall = errors.New("there is no such call")
 
-// NewClient makes a Client that signs with the first of the keys and shows the identity (nil: it speaks without TLS). The error is ErrNoKey.
+// NewClient returns a Client that signs with the first key and presents id. A nil id means no TLS. The only error is
+// ErrNoKey.
 func NewClient(keys Keys, id *pki.Identity) (*Client, error) {
 	s, err := NewSigner(keys)
 	if err != nil {
@@ -40,9 +41,8 @@ func NewClient(keys Keys, id *pki.Identity) (*Client, error) {
 	return &Client{signer: s, transport: NewTransport(id), scheme: Scheme(id)}, nil
 }
 
-// Call posts in as JSON to a path at addr ("host:port") and decodes the answer into out, nil where it is of no interest.
-// What the other end refused is a *Refusal; with any other error it may or may not have been done. The context must
-// have a deadline.
+// Call posts in as JSON to a path at addr ("host:port") and decodes the response into out, which may be nil. If the
+// peer refuses, the error is a *Refusal. After any other error the outcome is unknown. ctx must have a deadline.
 func (c *Client) Call(ctx context.Context, addr, path string, in, out any) error {
 	if _, ok := ctx.Deadline(); !ok {
 		return fmt.Errorf("call %s at %s: the context has no deadline", path, addr)
@@ -90,9 +90,9 @@ func (c *Client) Call(ctx context.Context, addr, path string, in, out any) error
 // Close drops the connections that are idle.
 func (c *Client) Close() { c.transport.CloseIdleConnections() }
 
-// Handle serves one path of a receiver: it verifies the request, decodes its body, and answers with what do returns, as
-// JSON. An error that is a *Refusal is told as it is, any other as Failed with its text. A body with fields that are not known is refused
-// from a sender of this version or an older one.
+// Handle serves one path. It verifies the request, decodes the body, and responds with the result of do as JSON. It
+// sends a *Refusal unchanged, and any other error as Failed with its text. It refuses unknown fields unless the sender
+// has a newer version.
 func Handle[In, Out any](v *Verifier, do func(context.Context, In) (Out, error)) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set(HeaderVersion, strconv.Itoa(Version))
@@ -110,7 +110,7 @@ func Handle[In, Out any](v *Verifier, do func(context.Context, In) (Out, error))
 			refuse(w, why)
 			return
 		}
-		_ = json.NewEncoder(w).Encode(out) // a caller that is gone has given up by itself
+		_ = json.NewEncoder(w).Encode(out) // the caller may have given up
 	})
 }
 

@@ -99,7 +99,7 @@ func TestShortKeysAreRefused(t *testing.T) {
 	}
 }
 
-// A key is changed in three steps, of which each may reach the nodes in any order; whoever is left behind by two is refused.
+// A key is rotated in three steps, and each may reach the nodes in any order. A node two steps behind is refused.
 func TestKeysOverlap(t *testing.T) {
 	const old, next = "the old key of the cluster", "the new key of the cluster"
 	steps := []Keys{{old}, {old, next}, {next, old}, {next}}

@@ -1,9 +1,11 @@
-// Package peer is how nodes, database agents and controllers of one deployment talk to each other: HTTP/2 with prior
-// knowledge, one kept connection a pair, and requests signed with the cluster key.
+// Package peer carries calls between the nodes, database agents and controllers of one deployment. It uses HTTP/2 with
+// prior knowledge, keeps one connection per pair, and signs requests with the cluster key.
 //
-// It promises that a request which was not signed by somebody who has the key, was changed on its way, is too old or was
-// here before is refused before its body is acted on. It knows nothing of what is asked. With an Identity both ends show certificates
-// too; without one nothing is encrypted and answers are not signed: the network between nodes has to be private then.
+// It promises to refuse a request that is not signed with the key, was altered, is too old or is a replay. It does so
+// before anything acts on the body. It does not know what the requests mean.
+//
+// With an Identity, both ends also present certificates. Without one, nothing is encrypted and responses are not
+// signed, so the network between nodes must be private.
 package peer
 
 import (
@@ -23,9 +25,9 @@ import (
 	"github.com/shortline/shortline/internal/pki"
 )
 
-// The version that this binary speaks, and the lowest that a receiver of its messages must speak. Version 2 knows uses of API keys, version 3
-// notes of lines and reports that are no length, version 4 conditional writes.
-// An older receiver refuses the one write that has them.
+// These are the protocol version of this binary, and the lowest version that its receivers need. Version 2 added uses
+// of API keys. Version 3 added line notes and reports other than a length. Version 4 added conditional writes. An older
+// receiver refuses only the write that uses such a feature.
 const (
 	Version = 4
 	Needs   = 1
@@ -74,11 +76,11 @@ type Refusal struct {
 	Detail string `json:"detail"`
 }
 
-// Error says both.
+// Error returns the kind and the detail.
 func (r *Refusal) Error() string { return string(r.Kind) + ": " + r.Detail }
 
-// NewTransport keeps a connection to each peer and finds out by pings when the other end is dead or frozen: a request
-// itself may rightly take as long as a write may be held. id is nil for connections without TLS; URLs begin with Scheme(id).
+// NewTransport returns a transport that keeps a connection to each peer. It detects a dead or frozen peer by pings,
+// because a healthy request may take as long as a held write. A nil id means no TLS. URLs begin with Scheme(id).
 func NewTransport(id *pki.Identity) *http.Transport {
 	t := &http.Transport{
 		Protocols:          new(http.Protocols),
@@ -106,7 +108,7 @@ func Scheme(id *pki.Identity) string {
 	return "https://"
 }
 
-// dialTLS makes a handshake a part of dialing: while it fails, nothing was sent.
+// dialTLS makes the handshake part of dialing, so a failed handshake means that nothing was sent.
 func dialTLS(
 	dial func(ctx context.Context, network, addr string) (net.Conn, error), id *pki.Identity,
 ) func(context.Context, string, string) (net.Conn, error) {
@@ -129,8 +131,8 @@ func dialTLS(
 // handshakeTimeout bounds a handshake of TLS.
 const handshakeTimeout = 3 * time.Second
 
-// NeverSent tells of an error of a request whether it surely was not acted on: nobody was reached, or the other end refused this one's
-// certificate, which in TLS 1.3 shows after the handshake, before or after the request is written.
+// NeverSent reports whether err proves that the peer did not act on the request. Either it was not reached, or it
+// refused our certificate. In TLS 1.3 that refusal arrives after the handshake, before or after the request is written.
 func NeverSent(err error) bool {
 	var op *net.OpError
 	if errors.As(err, &op) && op.Op == "dial" {
@@ -142,8 +144,8 @@ func NeverSent(err error) bool {
 	return err != nil && strings.HasSuffix(err.Error(), notEstablished)
 }
 
-// HungUp tells of an error of a request whether its connection was refused or ended. That takes a machine that works: one that is slow, off or cut
-// off lets requests wait.
+// HungUp reports whether err means that the connection was refused or closed. Only a working machine does that. A
+// machine that is slow, off or cut off makes requests wait instead.
 func HungUp(err error) bool {
 	for _, is := range []error{syscall.ECONNREFUSED, syscall.ECONNRESET, syscall.EPIPE, io.EOF, io.ErrUnexpectedEOF} {
 		if errors.Is(err, is) {
@@ -153,11 +155,11 @@ func HungUp(err error) bool {
 	return err != nil && strings.HasSuffix(err.Error(), notEstablished)
 }
 
-// notEstablished is how net/http words that a new connection was closed before its first request was written: a refusal of the
-// certificate that came quicker than that.
+// notEstablished is net/http's error text for a new connection that closed before its first request was written. An
+// early refusal of the certificate looks like this.
 const notEstablished = "http2: client conn could not be established"
 
-// certificateAlerts are how crypto/tls words them.
+// certificateAlerts are crypto/tls's error texts for a refused certificate.
 var certificateAlerts = func() (all []string) {
 	for _, code := range []tls.AlertError{42, 43, 44, 45, 46, 48, 49, 116} {
 		all = append(all, code.Error())
@@ -165,7 +167,7 @@ var certificateAlerts = func() (all []string) {
 	return all
 }()
 
-// Listen is what a Server listens on: TLS over l, or l itself where id is nil.
+// Listen wraps l in TLS for a server. If id is nil, it returns l.
 func Listen(l net.Listener, id *pki.Identity) net.Listener {
 	if id == nil {
 		return l
@@ -188,14 +190,13 @@ func (l *secured) Accept() (net.Conn, error) {
 	return l.id.ServerConn(conn, "h2"), nil
 }
 
-// NewServer speaks HTTP/2 and nothing else, with prior knowledge or over TLS as its listener has it (see Listen): one protocol to bound,
-// and one connection a peer. No answer may take longer than slowest.
+// NewServer returns a server that speaks only HTTP/2, so there is one protocol to bound and one connection per peer.
+// The listener decides between prior knowledge and TLS (see Listen). No response may take longer than slowest.
 func NewServer(handler http.Handler, slowest time.Duration, log *slog.Logger) *http.Server {
 	s := &http.Server{
 		Handler: handler, Protocols: new(http.Protocols),
 		ReadHeaderTimeout: 5 * time.Second, ReadTimeout: 30 * time.Second, WriteTimeout: slowest,
-		IdleTimeout:    2 * time.Minute,
-		MaxHeaderBytes: 8 << 10,
+		IdleTimeout: 2 * time.Minute, MaxHeaderBytes: 8 << 10,
 		HTTP2: &http.HTTP2Config{
 			MaxConcurrentStreams: 128, MaxReceiveBufferPerStream: 1 << 20, MaxReceiveBufferPerConnection: 4<<20 - 1,
 		},

@@ -19,8 +19,8 @@ import (
 
 // Headers of requests between nodes. All of them are signed.
 const (
-	HeaderVersion   = "Shortline-Peer-Version" // "SPOKEN NEEDED"; in answers the first alone
-	HeaderHop       = "Shortline-Peer-Hop"     // how many nodes have passed it on, with the sender
+	HeaderVersion   = "Shortline-Peer-Version" // "SPOKEN NEEDED"; responses have only the first
+	HeaderHop       = "Shortline-Peer-Hop"     // how many nodes have passed it on, including the sender
 	HeaderTime      = "Shortline-Peer-Time"    // Unix time in milliseconds
 	HeaderNonce     = "Shortline-Peer-Nonce"   // "SENDER COUNTER"
 	HeaderDigest    = "Shortline-Peer-Digest"  // SHA-256 of the body
@@ -34,11 +34,11 @@ const (
 	Skew = 30 * time.Second
 )
 
-// Keys are the secrets that nodes have in common: the first signs, all are accepted, so that they can be changed one node at a time. There
-// is one outside of such changes.
+// Keys are the secrets that nodes share. The first one signs and all are accepted, so keys can be rotated one node at a
+// time. Outside a rotation there is only one.
 type Keys []string
 
-// Check returns ErrNoKey where there is none, or one that is too short.
+// Check returns ErrNoKey if there is no key, or if a key is too short.
 func (k Keys) Check() error {
 	if len(k) == 0 || slices.ContainsFunc(k, func(one string) bool { return len(one) < MinKey }) {
 		return ErrNoKey
@@ -46,7 +46,7 @@ func (k Keys) Check() error {
 	return nil
 }
 
-// Fits returns the key by which a signature is what sum makes of it, and false if there is none.
+// Fits returns the key for which sum(key) equals signature. ok is false if there is none.
 func (k Keys) Fits(signature []byte, sum func(key []byte) []byte) (key []byte, ok bool) {
 	for _, one := range k {
 		if hmac.Equal(signature, sum([]byte(one))) {
@@ -56,12 +56,12 @@ func (k Keys) Fits(signature []byte, sum func(key []byte) []byte) (key []byte, o
 	return nil, false
 }
 
-// ErrNoKey says that nodes were to talk to each other without a secret in common.
+// ErrNoKey says that the cluster key is missing or too short.
 var ErrNoKey = fmt.Errorf(
 	"--cluster-key is missing or shorter than %d bytes; give every node of the cluster the same random one", MinKey)
 
-// Signer signs requests to other nodes. Its nonces are a random name and a counter, so that a receiver can tell a replay
-// with a window for each sender instead of a list of everything it has seen.
+// Signer signs requests to other nodes. A nonce is a random sender name and a counter. So a receiver can detect replays
+// with one window per sender, and needs no list of all nonces.
 type Signer struct {
 	key    []byte
 	sender string
@@ -90,12 +90,14 @@ func (s *Signer) Sign(r *http.Request, body []byte, hop int, now time.Time) {
 	h.Set(HeaderSignature, hex.EncodeToString(MAC(s.key, r)))
 }
 
-// MAC covers everything that a receiver acts on. Each part goes in with its length, so that no two requests are alike.
+// MAC covers everything that a receiver acts on. Each part is prefixed with its length, so different requests never
+// give the same input.
 func MAC(key []byte, r *http.Request) []byte {
 	sum := hmac.New(sha256.New, key)
-	for _, part := range []string{"shortline peer request", r.Method, r.URL.RequestURI(), r.Header.Get(HeaderVersion),
-		r.Header.Get(HeaderHop),
-		r.Header.Get(HeaderTime), r.Header.Get(HeaderNonce), r.Header.Get(HeaderDigest)} {
+	for _, part := range []string{
+		"shortline peer request", r.Method, r.URL.RequestURI(), r.Header.Get(HeaderVersion), r.Header.Get(HeaderHop),
+		r.Header.Get(HeaderTime), r.Header.Get(HeaderNonce), r.Header.Get(HeaderDigest),
+	} {
 		var n [8]byte
 		binary.BigEndian.PutUint64(n[:], uint64(len(part)))
 		sum.Write(n[:])
@@ -104,7 +106,7 @@ func MAC(key []byte, r *http.Request) []byte {
 	return sum.Sum(nil)
 }
 
-// Request is what the headers of a request say, once they are known to be from a node of the cluster.
+// Request holds the headers of a request that is verified to come from a node of the cluster.
 type Request struct {
 	Version, Hop int
 	Digest       [sha256.Size]byte
@@ -146,21 +148,17 @@ func (v *Verifier) Verify(r *http.Request) (Request, *Refusal) {
 	}
 	now := v.now()
 	if skew := now.Sub(time.UnixMilli(ms)); skew > Skew || skew < -Skew {
-		return req,
-			&Refusal{Skewed,
-				fmt.Sprintf("this node's clock is %v ahead of the sender's; at most %v either way is allowed, "+
-					"set the clocks by NTP",
-					skew.Round(time.Millisecond), Skew)}
+		return req, &Refusal{Skewed, fmt.Sprintf(
+			"this node's clock is %v ahead of the sender's; at most %v either way is allowed, set the clocks by NTP",
+			skew.Round(time.Millisecond), Skew)}
 	}
 	var needs int
 	if req.Version, needs, err = twoNumbers(r.Header.Get(HeaderVersion)); err != nil {
 		return bad(HeaderVersion)
 	}
 	if needs > Version {
-		return req, &Refusal{
-			TooNew, fmt.Sprintf("the sender needs version %d between nodes and this node speaks %d; upgrade this node",
-				needs, Version),
-		}
+		return req, &Refusal{TooNew, fmt.Sprintf(
+			"the sender needs version %d between nodes and this node speaks %d; upgrade this node", needs, Version)}
 	}
 	if req.Hop, err = strconv.Atoi(r.Header.Get(HeaderHop)); err != nil {
 		return bad(HeaderHop)
@@ -195,8 +193,8 @@ func twoNumbers(text string) (a, b int, err error) {
 const (
 	replayWindow     = 8192
 	maxReplaySenders = 4096
-	// replayMemory is how long a sender is remembered: its messages carry times of up to Skew after they were seen, and
-	// are too old by themselves Skew after that.
+	// replayMemory is how long a sender is remembered. A message's time may be up to Skew ahead when it arrives. After
+	// another Skew, the message is refused as too old anyway.
 	replayMemory = 2*Skew + time.Second
 )
 
@@ -207,7 +205,7 @@ var (
 		maxReplaySenders, replayMemory)
 )
 
-// replayGuard remembers which nonces it has seen: a bit each, for the latest of each sender. It takes 1 KiB a sender.
+// replayGuard remembers each sender's latest nonces, with one bit for each. It takes 1 KiB per sender.
 type replayGuard struct {
 	mu      sync.Mutex
 	senders map[string]*replaySender // guarded by mu
@@ -263,5 +261,5 @@ func (g *replayGuard) admit(sender string, count uint64, now time.Time) error {
 	return nil
 }
 
-// NotPrintable tells of a character whether it is none of printable ASCII, or a blank.
+// NotPrintable reports whether r is a space or is outside printable ASCII.
 func NotPrintable(r rune) bool { return r <= ' ' || r > '~' }

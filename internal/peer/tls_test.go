@@ -14,7 +14,7 @@ import (
 	"github.com/shortline/shortline/internal/pki"
 )
 
-// member makes an identity of an authority.
+// member returns an identity issued by ca.
 func member(t *testing.T, ca *pki.Authority, deployment string) *pki.Identity {
 	t.Helper()
 	cert, key, err := ca.Issue(pki.Name{Region: "us", Node: "n"}, time.Hour, time.Now())
@@ -82,12 +82,12 @@ func TestCallOverTLS(t *testing.T) {
 	if err := call(testKey, nil); err == nil || errors.As(err, &why) && why.Kind != Unauthorized {
 		t.Errorf("the key without a certificate: %v", err)
 	}
-	// The caller's own check comes first here; what the server thinks of it is in the tests of pki.
+	// The client's own check fails first here. The tests of pki cover the server's check.
 	if err := call(testKey, member(t, authority("shop"), "shop")); err == nil || !NeverSent(err) {
 		t.Errorf("a certificate of another authority: %v", err)
 	}
-	// Where the refusal comes while the request is being written, the broken connection may be all that is seen of it, and the outcome
-	// counts as unknown.
+	// If the refusal arrives while the request is being written, the client may see only a broken connection. The
+	// outcome then counts as unknown.
 	for range 50 {
 		if err = call(testKey, refusedByOthers(t, ours)); err == nil || NeverSent(err) {
 			break

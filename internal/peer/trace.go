@@ -13,16 +13,16 @@ import (
 	"github.com/shortline/shortline/internal/span"
 )
 
-// HeaderTraces carries the traces of single writes of a request: "3=00-…-01,17=00-…-01", by place in the request. It is a
-// header and no part of the lines, since a node that does not know it has to be able to pass over it. It is not signed:
-// nothing but what traces show depends on it.
+// HeaderTraces carries the traces of a request's individual writes, by index: "3=00-…-01,17=00-…-01". It is a header
+// and not part of the body, so that nodes that do not know it can ignore it. It is not signed, since it affects only
+// traces.
 const HeaderTraces = "Shortline-Traces"
 
-// maxTraces bounds HeaderTraces; writes beyond are not traced at the other node.
+// maxTraces bounds HeaderTraces. Further writes are not traced at the other node.
 const maxTraces = 32
 
-// Outgoing begins the span of a request to another node, below the first of the spans that is recorded, and puts its trace into
-// the request's headers. nil stands for a span that is not recorded.
+// Outgoing starts the span of a request to another node, as a child of the first recorded span. It puts the trace into
+// the request's headers. A nil entry in spans is a span that is not recorded.
 func Outgoing(req *http.Request, spans []trace.Span) (*http.Request, trace.Span) {
 	ctx, s := span.Join(req.Context(), req.Method+" "+req.URL.Path, trace.SpanKindClient, spans)
 	if !s.IsRecording() {
@@ -37,7 +37,7 @@ func Outgoing(req *http.Request, spans []trace.Span) (*http.Request, trace.Span)
 		switch {
 		case own == nil || len(traces) == maxTraces:
 			continue
-		case first: // the request itself is below this one
+		case first: // this one is the request's own parent
 			own, first = s, false
 		}
 		carrier := propagation.MapCarrier{}
@@ -48,7 +48,7 @@ func Outgoing(req *http.Request, spans []trace.Span) (*http.Request, trace.Span)
 	return req, s
 }
 
-// Traces reads HeaderTraces: by place in the request, what a write's span is below. What cannot be read is left out.
+// Traces parses HeaderTraces into each write's parent span, by index in the request. It skips malformed entries.
 func Traces(h http.Header) map[int]trace.SpanContext {
 	text := h.Get(HeaderTraces)
 	if text == "" {

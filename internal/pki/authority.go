@@ -24,22 +24,25 @@ import (
 
 // The files of an authority's folder.
 const (
-	BundleFile = "ca.pem" // what nodes trust: the authority's certificate, and the one before while a rotation is open; see also endedBlock
+	// BundleFile holds what nodes trust: the authority's certificate, and the previous one during a rotation. See also
+	// endedBlock.
+	BundleFile = "ca.pem"
 	keyFile    = "ca.key"
-	crossFile  = "ca-cross.pem" // the authority's certificate as signed by the one before, while a rotation is open
+	crossFile  = "ca-cross.pem" // during a rotation: the authority's certificate, signed by the previous authority
 )
 
-// AuthorityLife is how long an authority's certificate is valid, ListLife a list of revoked certificates where nobody says otherwise.
+// AuthorityLife is how long an authority's certificate is valid. ListLife is the default life of a revocation list.
 const (
 	AuthorityLife = 10 * 365 * 24 * time.Hour
 	ListLife      = 365 * 24 * time.Hour
 )
 
-// endedBlock is the type of what BundleFile has of authorities that a rotation has ended, newest first. Whoever reads certificates passes over it: they are
-// trusted for nothing, but a list of revoked ones that they have signed, and that is still at some node, is known for what it is.
+// endedBlock is the PEM type under which BundleFile keeps retired authorities, newest first. Certificate readers skip
+// it, so these authorities are not trusted. They serve only to recognise their revocation lists, which a node may still
+// have.
 const endedBlock = "SHORTLINE ENDED AUTHORITY"
 
-// maxEnded bounds how many of them are kept.
+// maxEnded bounds how many retired authorities are kept.
 const maxEnded = 8
 
 // backdate allows for clocks that are behind.
@@ -54,7 +57,7 @@ type Authority struct {
 	Deployment string
 	dir        string
 	key        crypto.Signer
-	trusted    []*x509.Certificate // the first is of key
+	trusted    []*x509.Certificate // the first belongs to key
 	cross      *x509.Certificate   // nil: no rotation is open
 	ended      []*x509.Certificate // see endedBlock
 }
@@ -103,11 +106,8 @@ func Open(dir string) (*Authority, error) {
 	if a.trusted, a.ended, err = readBundle(filepath.Join(dir, BundleFile)); err != nil {
 		return nil, err
 	}
-	if public, ok := a.key.Public().(interface {
-		Equal(
-			crypto.PublicKey,
-		) bool
-	}); !ok || !public.Equal(a.trusted[0].PublicKey) {
+	if public, ok := a.key.Public().(interface{ Equal(crypto.PublicKey) bool }); !ok ||
+		!public.Equal(a.trusted[0].PublicKey) {
 		return nil, fmt.Errorf("the key in %s is not that of the first certificate in %s", keyFile, BundleFile)
 	}
 	if len(a.trusted[0].URIs) != 1 || a.trusted[0].URIs[0].Scheme != scheme {
@@ -124,9 +124,9 @@ func Open(dir string) (*Authority, error) {
 	return a, nil
 }
 
-// Rotate begins to replace the authority's key. What is issued from then on is accepted by nodes that have either the old or the new
-// BundleFile, because the old authority vouches for the new one, and nodes with the new file accept what the old one issued: the order in
-// which nodes are given their files does not matter. Finish ends the old one.
+// Rotate begins to replace the authority's key. The old authority cross-signs the new one, so nodes accept new
+// certificates with either the old or the new BundleFile. Nodes with the new file also accept old certificates. So
+// nodes may get their files in any order. Finish retires the old authority.
 func (a *Authority) Rotate(now time.Time) error {
 	if a.cross != nil || len(a.trusted) > 1 {
 		return ErrRotating
@@ -135,7 +135,7 @@ func (a *Authority) Rotate(now time.Time) error {
 	if err != nil {
 		return err
 	}
-	if a.Lists() { // the key that signs it goes
+	if a.Lists() { // renew the list while its signing key still exists
 		if err := a.Revoke(nil, AuthorityLife, now); err != nil {
 			return err
 		}
@@ -155,8 +155,8 @@ func (a *Authority) Rotate(now time.Time) error {
 	return a.save()
 }
 
-// Finish ends a rotation: what the old authority issued is not accepted any more by nodes that have the new BundleFile. Where there is a list of
-// revoked certificates, it is the new authority's from then on.
+// Finish ends a rotation. Nodes with the new BundleFile then refuse the old authority's certificates. If there is a
+// revocation list, the new authority's list replaces it.
 func (a *Authority) Finish(now time.Time) error {
 	if a.cross == nil && len(a.trusted) == 1 {
 		return errors.New("no rotation is open")
@@ -177,8 +177,7 @@ func (a *Authority) Finish(now time.Time) error {
 	return nil
 }
 
-// Issue makes a certificate with its key, both PEM. hosts are DNS names and addresses to put in for other programs; nodes look at the name
-// alone.
+// Issue returns a new certificate for name and its key, both as PEM.
 func (a *Authority) Issue(name Name, life time.Duration, now time.Time) (cert, key []byte, err error) {
 	name.Deployment = a.Deployment
 	if err := name.check(); err != nil {
@@ -189,7 +188,8 @@ func (a *Authority) Issue(name Name, life time.Duration, now time.Time) (cert, k
 		return nil, nil, err
 	}
 	template := &x509.Certificate{
-		SerialNumber: serial(), Subject: pkix.Name{
+		SerialNumber: serial(),
+		Subject: pkix.Name{
 			CommonName: name.Region + "/" + name.Node, Organization: []string{"Shortline " + a.Deployment},
 		},
 		URIs: []*url.URL{name.URI()}, NotBefore: now.Add(-backdate), NotAfter: now.Add(life),
@@ -212,7 +212,7 @@ func (a *Authority) Issue(name Name, life time.Duration, now time.Time) (cert, k
 	return cert, key, err
 }
 
-// Trusted are the certificates that nodes are to trust, PEM: the content of BundleFile.
+// Trusted returns the content of BundleFile: the certificates that nodes should trust, as PEM.
 func (a *Authority) Trusted() []byte {
 	text := encode(a.trusted...)
 	for _, c := range a.ended {
@@ -231,8 +231,8 @@ func (a *Authority) newRoot(now time.Time) (crypto.Signer, *x509.Certificate, er
 		Subject: pkix.Name{
 			CommonName: "Shortline " + a.Deployment + " authority " + now.UTC().Format("2006-01-02 15:04:05"),
 		},
-		URIs: []*url.URL{{Scheme: scheme, Host: a.Deployment}}, NotBefore: now.Add(-backdate),
-		NotAfter:              now.Add(AuthorityLife),
+		URIs:      []*url.URL{{Scheme: scheme, Host: a.Deployment}},
+		NotBefore: now.Add(-backdate), NotAfter: now.Add(AuthorityLife),
 		BasicConstraintsValid: true, IsCA: true, MaxPathLen: 1, KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageCRLSign,
 	}
 	der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
@@ -243,7 +243,7 @@ func (a *Authority) newRoot(now time.Time) (crypto.Signer, *x509.Certificate, er
 	return key, cert, err
 }
 
-// save writes the folder; a crash in between leaves a key that Open finds not to be that of the bundle.
+// save writes the folder. After a crash halfway, Open detects that the key does not match the bundle.
 func (a *Authority) save() error {
 	key, err := encodeKey(a.key)
 	if err != nil {
@@ -290,7 +290,7 @@ func readCertificates(path string) ([]*x509.Certificate, error) {
 	return certs, err
 }
 
-// readBundle is readCertificates with those of authorities that have ended.
+// readBundle is like readCertificates, but also returns the retired authorities.
 func readBundle(path string) (certs, ended []*x509.Certificate, err error) {
 	text, err := os.ReadFile(path)
 	if err != nil {

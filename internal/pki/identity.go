@@ -12,15 +12,15 @@ import (
 
 // Files are where an Identity is read from, all PEM.
 type Files struct {
-	// CA has the certificates of the authorities that are trusted, and maybe of such as have ended.
+	// CA has the certificates of the trusted authorities, and possibly of retired ones.
 	CA string
-	// Cert has the node's certificate and those between it and an authority, Key its private key.
+	// Cert has the node's certificate and any intermediates. Key has its private key.
 	Cert, Key string
 	// CRL has lists of revoked certificates, signed by any of those authorities; "" for none.
 	CRL string
 }
 
-// Identity is what a node shows to others of its deployment and asks of them. A nil Identity stands for connections without TLS.
+// Identity holds a node's certificate and what the node requires of its peers. A nil Identity means no TLS.
 type Identity struct {
 	deployment string
 	files      *reloaded[material]
@@ -28,15 +28,15 @@ type Identity struct {
 	log        *slog.Logger
 }
 
-// material is what the files say.
+// material is the parsed content of the files.
 type material struct {
 	cert  tls.Certificate
 	roots *x509.CertPool
 	name  Name
 }
 
-// Load reads the files, and again whenever they change, for handshakes after that. It refuses a certificate that others of the deployment would
-// refuse, and one of another region than the given one ("": any).
+// Load reads the files. They are reloaded whenever they change, and later handshakes use the new content. Load refuses
+// a certificate that peers would refuse. Unless region is "", it also refuses a certificate for another region.
 func Load(f Files, deployment, region string, log *slog.Logger) (*Identity, error) {
 	i := &Identity{deployment: deployment, log: log}
 	var err error
@@ -47,7 +47,7 @@ func Load(f Files, deployment, region string, log *slog.Logger) (*Identity, erro
 			if err != nil {
 				return nil, fmt.Errorf("read the authorities: %w", err)
 			}
-			// What an authority issued that has ended is refused as it is. Its list may stay until the next one is copied.
+			// A retired authority's certificates are refused anyway. Its list may stay until the next one is copied.
 			lists, err := readRevocations(f.CRL, append(authorities, ended...), inForce, time.Now())
 			if err == nil {
 				inForce = lists
@@ -90,10 +90,10 @@ func Load(f Files, deployment, region string, log *slog.Logger) (*Identity, erro
 	return i, nil
 }
 
-// Expires is when the certificate in use ends.
+// Expires returns when the current certificate expires.
 func (i *Identity) Expires() time.Time { return i.files.get().cert.Leaf.NotAfter }
 
-// ListExpires is when the list of revoked certificates ought to be replaced, zero for never. It stays in force after that.
+// ListExpires returns when the revocation list should be replaced, or zero for never. An expired list stays in force.
 func (i *Identity) ListExpires() time.Time {
 	if lists := i.revoked(); lists != nil {
 		return lists.expires()
@@ -101,10 +101,11 @@ func (i *Identity) ListExpires() time.Time {
 	return time.Time{}
 }
 
-// Name is who the certificate in use is for.
+// Name returns the name in the current certificate.
 func (i *Identity) Name() Name { return i.files.get().name }
 
-// Server is for listeners: whoever connects must show a certificate of the deployment. protocols are for ALPN.
+// Server returns the TLS configuration for listeners. Clients must present a certificate of the deployment. protocols
+// are for ALPN.
 func (i *Identity) Server(protocols ...string) *tls.Config {
 	return &tls.Config{MinVersion: tls.VersionTLS13, NextProtos: protocols, ClientAuth: tls.RequireAnyClientCert,
 		SessionTicketsDisabled: true,
@@ -114,11 +115,11 @@ func (i *Identity) Server(protocols ...string) *tls.Config {
 		VerifyConnection: i.verify("")}
 }
 
-// Client is for connections to nodes of the deployment, of the region unless that is "". Which address they have does not matter: that they are
-// reached through proxies and translated addresses is usual.
+// Client returns the TLS configuration for dialing nodes of the deployment. Unless region is "", the peer must be in
+// that region. Its address is not checked, because nodes are often reached through proxies and NAT.
 func (i *Identity) Client(region string, protocols ...string) *tls.Config {
 	return &tls.Config{MinVersion: tls.VersionTLS13, NextProtos: protocols, ServerName: "shortline",
-		InsecureSkipVerify: true, // the name is in the URI, and VerifyConnection looks at all the rest
+		InsecureSkipVerify: true, // VerifyConnection checks the chain, and the name in the URI
 		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
 			return &i.files.get().cert, nil
 		},
@@ -165,10 +166,11 @@ func (i *Identity) judge(roots *x509.CertPool, chain []*x509.Certificate, region
 	return name, nil
 }
 
-// ServerPair is a certificate with its key, of a public server or for one that asks for it, read again when its files change.
+// ServerPair is a certificate and key that are reloaded when their files change. It serves as a public server's
+// certificate, or as a client certificate.
 type ServerPair struct{ files *reloaded[tls.Certificate] }
 
-// LoadServerPair reads a certificate with those between it and an authority, and its key, both PEM.
+// LoadServerPair reads a certificate with its intermediates, and its key, both as PEM.
 func LoadServerPair(cert, key string, log *slog.Logger) (*ServerPair, error) {
 	files, err := newReloaded([]string{cert, key}, log, func() (tls.Certificate, error) {
 		return tls.LoadX509KeyPair(cert, key)
@@ -179,7 +181,7 @@ func LoadServerPair(cert, key string, log *slog.Logger) (*ServerPair, error) {
 	return &ServerPair{files}, nil
 }
 
-// Expires is when the certificate in use ends.
+// Expires returns when the current certificate expires.
 func (p *ServerPair) Expires() time.Time { return p.files.get().Leaf.NotAfter }
 
 // GetCertificate is for tls.Config.

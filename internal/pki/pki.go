@@ -1,8 +1,8 @@
-// Package pki makes the certificates that nodes, database agents and controllers of one deployment show each other, and
-// holds them to it: mutual TLS 1.3, where both ends have a certificate of the deployment's authority with the deployment's name in it.
+// Package pki issues and verifies the certificates of a deployment's nodes, database agents and controllers. They use
+// mutual TLS 1.3. Both ends need a certificate that comes from the deployment's authority and names the deployment.
 //
-// It promises that a certificate of another authority, of another deployment, or out of its time gets nowhere, and that files are read
-// again when they change. It knows nothing of what is said over the connections.
+// It promises to refuse a certificate from another authority, for another deployment, or outside its validity period.
+// It reloads files when they change. It does not know what the connections carry.
 package pki
 
 import (
@@ -13,7 +13,7 @@ import (
 	"strings"
 )
 
-// Name is who a certificate is for. It stands in the certificate as the URI spiffe://DEPLOYMENT/REGION/NODE.
+// Name identifies a certificate's holder. The certificate has it as the URI spiffe://DEPLOYMENT/REGION/NODE.
 type Name struct{ Deployment, Region, Node string }
 
 const scheme = "spiffe"

@@ -57,7 +57,7 @@ func identity(t *testing.T, f Files, deployment string) *Identity {
 	return i
 }
 
-// meet lets two ends shake hands and say a byte each way; in TLS 1.3 a refused certificate shows to the client only then.
+// meet runs a handshake and sends a byte each way. In TLS 1.3 the client learns of a refused certificate only then.
 func meet(client, server *tls.Config) (clientErr, serverErr error) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -115,7 +115,7 @@ func TestOnlyMembersMeet(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	nameless := func() tls.Certificate { // of our authority, for something else: as a company's own authority may issue
+	nameless := func() tls.Certificate { // from our authority, but for another use, as with a company's CA
 		cert, key, err := ours.Issue(Name{Region: "us", Node: "x"}, time.Hour, now)
 		if err != nil {
 			t.Fatal(err)
@@ -201,8 +201,7 @@ func (i *Identity) now() *Identity {
 	return i
 }
 
-// A rotation is a sequence of states of two nodes' files, and in each of them the nodes must reach each other, in whatever order they
-// got theirs.
+// Two nodes must reach each other at every step of a rotation, in whatever order they get their files.
 func TestRotation(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "ca")
 	if _, err := Init(dir, "shop", time.Now()); err != nil {

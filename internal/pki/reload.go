@@ -9,10 +9,10 @@ import (
 	"time"
 )
 
-// lookEvery is how often files are looked at, at most: whoever needs what is in them looks, so that nothing runs meanwhile.
+// lookEvery is the minimum time between checks of the files. Readers do the check, so no background goroutine runs.
 const lookEvery = time.Second
 
-// reloaded is something read from files, again when one of them changes. What cannot be read leaves the old in force.
+// reloaded is a value that is reloaded when one of its files changes. If that fails, the old value stays in force.
 type reloaded[T any] struct {
 	paths []string
 	read  func() (T, error)
@@ -22,10 +22,10 @@ type reloaded[T any] struct {
 	looked  atomic.Int64 // Unix nanoseconds
 
 	mu     sync.Mutex
-	stamps []stamp // guarded by mu; when last read, or tried
+	stamps []stamp // guarded by mu; as of the last attempt to read
 }
 
-// stamp tells a file from what was there before under its name.
+// stamp distinguishes versions of a file.
 type stamp struct {
 	size     int64
 	modified time.Time
@@ -43,7 +43,7 @@ func newReloaded[T any](paths []string, log *slog.Logger, read func() (T, error)
 	return r, nil
 }
 
-// get returns what the files say, as of a second ago at worst.
+// get returns the value, which is at most a second stale.
 func (r *reloaded[T]) get() *T {
 	now := time.Now().UnixNano()
 	if last := r.looked.Load(); now-last > int64(lookEvery) && r.looked.CompareAndSwap(last, now) {

@@ -25,13 +25,14 @@ const RevokedFile = "crl.pem"
 
 const crlBlock = "X509 CRL"
 
-// ErrRevoked says that the authority has taken a certificate back.
+// ErrRevoked says that the authority has revoked a certificate.
 var ErrRevoked = errors.New("the certificate is revoked")
 
-// revocations are lists of certificates that are not accepted though all else about them is in order; at most one of each authority.
+// revocations holds certificate revocation lists, at most one per authority.
 type revocations []*x509.RevocationList
 
-// readRevocations reads lists that authorities have signed. After before, which is in force, they must be no older and not at their end.
+// readRevocations reads lists that the authorities have signed. before holds the lists in force, if any. Lists that
+// replace them must not be older or expired.
 func readRevocations(
 	path string, authorities []*x509.Certificate, before revocations, now time.Time,
 ) (revocations, error) {
@@ -72,7 +73,7 @@ func parseRevocations(text []byte) (all revocations, err error) {
 	return all, nil
 }
 
-// suits tells why a list must not be used.
+// suits returns an error if a list must not be used.
 func suits(l *x509.RevocationList, authorities []*x509.Certificate, before revocations, now time.Time) error {
 	if !slices.ContainsFunc(authorities, func(ca *x509.Certificate) bool { return l.CheckSignatureFrom(ca) == nil }) {
 		return fmt.Errorf("the list of %s is not signed by an authority that is trusted here; copy ca.pem and then "+
@@ -82,7 +83,7 @@ func suits(l *x509.RevocationList, authorities []*x509.Certificate, before revoc
 	for _, e := range l.RevokedCertificateEntries {
 		extensions = append(extensions, e.Extensions...)
 	}
-	for _, e := range extensions { // a list of a part of the certificates, or of another authority's
+	for _, e := range extensions { // a critical extension may mark a partial list, or one for another authority
 		if e.Critical {
 			return fmt.Errorf("the list of %s has the critical extension %s, which is not known here", l.Issuer, e.Id)
 		}
@@ -109,7 +110,7 @@ func sameAuthority(name, key, otherName, otherKey []byte) bool {
 	return bytes.Equal(name, otherName) && (len(key) == 0 || len(otherKey) == 0 || bytes.Equal(key, otherKey))
 }
 
-// refuse returns ErrRevoked where one of a chain is on a list.
+// refuse returns ErrRevoked if any certificate of the chain is on a list.
 func (r revocations) refuse(chain []*x509.Certificate) error {
 	for _, c := range chain {
 		for _, l := range r {
@@ -127,7 +128,7 @@ func (r revocations) refuse(chain []*x509.Certificate) error {
 	return nil
 }
 
-// expires is when the first of the lists ought to be replaced, zero for never. They stay in force.
+// expires returns the earliest time at which a list should be replaced, or zero for never. Expired lists stay in force.
 func (r revocations) expires() (first time.Time) {
 	for _, l := range r {
 		if !l.NextUpdate.IsZero() && (first.IsZero() || l.NextUpdate.Before(first)) {
@@ -137,14 +138,14 @@ func (r revocations) expires() (first time.Time) {
 	return first
 }
 
-// ServerConn is the listener's end of TLS over a connection (see Server), ClientConn that of who dialed (see Client). Both end once the
-// certificate of the other end is revoked: with the next byte that either sends.
+// ServerConn wraps conn as the server end of TLS (see Server). If the peer's certificate is revoked, the connection
+// closes with the next byte in either direction.
 func (i *Identity) ServerConn(conn net.Conn, protocols ...string) *tls.Conn {
 	g, cfg := i.guard(conn, i.Server(protocols...))
 	return tls.Server(g, cfg)
 }
 
-// ClientConn is like ServerConn.
+// ClientConn is like ServerConn, for the end that dialed (see Client).
 func (i *Identity) ClientConn(conn net.Conn, region string, protocols ...string) *tls.Conn {
 	g, cfg := i.guard(conn, i.Client(region, protocols...))
 	return tls.Client(g, cfg)
@@ -163,7 +164,7 @@ func (i *Identity) guard(conn net.Conn, cfg *tls.Config) (*guarded, *tls.Config)
 	return g, cfg
 }
 
-// revoked is nil where there are no lists.
+// revoked returns the current lists, or nil if there are none.
 func (i *Identity) revoked() *revocations {
 	if i.lists == nil {
 		return nil
@@ -171,14 +172,14 @@ func (i *Identity) revoked() *revocations {
 	return i.lists.get()
 }
 
-// guarded is a connection below TLS.
+// guarded is the connection underneath TLS. It checks for revocation on every read and write.
 type guarded struct {
 	net.Conn
 	id   *Identity
 	seen atomic.Pointer[judged] // nil during the handshake
 }
 
-// judged is what the other end has shown, and the lists that it is not on.
+// judged is the peer's chain, with the lists that it last passed.
 type judged struct {
 	chain []*x509.Certificate
 	lists *revocations
@@ -214,8 +215,8 @@ func (g *guarded) check() error {
 	return nil
 }
 
-// Revoke takes certificates of this authority back, by their serial numbers, and writes the list anew; without any, only that. It is to
-// be renewed within its life.
+// Revoke revokes this authority's certificates by serial number, and rewrites the list. Without serials it only renews
+// the list. The list should be renewed again before life has passed.
 func (a *Authority) Revoke(serials []*big.Int, life time.Duration, now time.Time) error {
 	all, err := a.revocations()
 	if err != nil {
@@ -230,16 +231,16 @@ func (a *Authority) Revoke(serials []*big.Int, life time.Duration, now time.Time
 			entries = l.RevokedCertificateEntries
 		case len(a.trusted) > 1 && l.CheckSignatureFrom(a.trusted[1]) == nil:
 			others = append(others, l)
-		} // the rest are of authorities that have ended
+		} // drop the lists of retired authorities
 	}
 	for _, s := range serials {
 		if !slices.ContainsFunc(entries, func(e x509.RevocationListEntry) bool { return e.SerialNumber.Cmp(s) == 0 }) {
 			entries = append(entries, x509.RevocationListEntry{SerialNumber: s, RevocationTime: now})
 		}
 	}
-	der, err := x509.CreateRevocationList(rand.Reader,
-		&x509.RevocationList{Number: number, ThisUpdate: now, NextUpdate: now.Add(life),
-			RevokedCertificateEntries: entries}, a.trusted[0], a.key)
+	der, err := x509.CreateRevocationList(rand.Reader, &x509.RevocationList{
+		Number: number, ThisUpdate: now, NextUpdate: now.Add(life), RevokedCertificateEntries: entries,
+	}, a.trusted[0], a.key)
 	if err != nil {
 		return fmt.Errorf("sign the list of revoked certificates: %w", err)
 	}
@@ -260,9 +261,8 @@ func (a *Authority) Serial(path string) (*big.Int, error) {
 	case c.CheckSignatureFrom(a.trusted[0]) == nil:
 		return c.SerialNumber, nil
 	case len(a.trusted) > 1 && c.CheckSignatureFrom(a.trusted[1]) == nil:
-		return nil,
-			fmt.Errorf("%s was issued by the authority before this one: it is refused once the rotation is finished",
-				path)
+		return nil, fmt.Errorf(
+			"%s was issued by the authority before this one: it is refused once the rotation is finished", path)
 	}
 	return nil, fmt.Errorf("%s was not issued by this authority", path)
 }
@@ -282,7 +282,7 @@ func (a *Authority) revocations() (revocations, error) {
 	if err != nil {
 		return nil, err
 	}
-	if len(text) == 0 { // as rotations left it before there was Finish's new list
+	if len(text) == 0 { // older versions left an empty file after a rotation
 		return nil, nil
 	}
 	all, err := parseRevocations(text)

@@ -52,7 +52,7 @@ func revoke(t *testing.T, a *Authority, certs ...string) {
 	}
 }
 
-// A revoked certificate is refused by both ends, and by nobody a certificate beside it.
+// Both ends refuse a revoked certificate, and still accept the others.
 func TestRevokedAreRefused(t *testing.T) {
 	ours := authority(t, "shop")
 	revoke(t, ours)
@@ -85,7 +85,7 @@ func TestRevokedAreRefused(t *testing.T) {
 	}
 }
 
-// A connection that is open ends with the next byte either way, at whichever end has the list.
+// An open connection closes with the next byte in either direction, whichever end has the list.
 func TestRevokedConnectionsEnd(t *testing.T) {
 	for _, end := range []string{"server", "client"} {
 		for _, does := range []string{"reads", "writes"} {
@@ -155,7 +155,8 @@ func connectionEnds(t *testing.T, server, reads bool) {
 	}
 }
 
-// A list that must not be used leaves the one before in force, and is told; none is no list at all at a start.
+// An unusable list is logged, and the previous one stays in force. At startup it is an error, unless it is only older
+// or expired.
 func TestListsThatMustNotBeUsed(t *testing.T) {
 	ours, others := authority(t, "shop"), authority(t, "shop")
 	revoke(t, others)
@@ -235,7 +236,7 @@ func TestListsThatMustNotBeUsed(t *testing.T) {
 	}
 }
 
-// What is revoked stays so over a rotation, until the authority has ended that issued it.
+// A certificate stays revoked across a rotation, until its authority is retired.
 func TestRevokedOverARotation(t *testing.T) {
 	ours := authority(t, "shop")
 	eu := files(t, ours, "eu", "n2", time.Now())
@@ -265,7 +266,8 @@ func TestRevokedOverARotation(t *testing.T) {
 	}
 }
 
-// Whatever of the authority's files has come to a node when a rotation ends, the node starts, and the next list counts there.
+// When a rotation ends, a node may have received any subset of the authority's files. It must still start, and accept
+// the next list.
 func TestListsOverRotations(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "ca")
 	ours, err := Init(dir, "shop", time.Now())
@@ -281,7 +283,7 @@ func TestListsOverRotations(t *testing.T) {
 	revoke(t, ours, ap.Cert)
 	us = listed(t, ours, us)
 	running := identity(t, us, "shop")
-	for range 2 { // the node has the first authority's list still when the second one has ended
+	for range 2 { // the node still has the first authority's list when the second authority is retired
 		if err := ours.Rotate(time.Now()); err != nil {
 			t.Fatal(err)
 		}
@@ -316,7 +318,7 @@ func TestListsOverRotations(t *testing.T) {
 	if _, err := Load(Files{CA: us.CA, Cert: ap.Cert, Key: ap.Key}, "shop", "", quiet); err == nil {
 		t.Error("what an authority issued that has ended is accepted")
 	}
-	// As rotations of a version before have left it.
+	// Older versions left an empty file after a rotation.
 	if err := durable.WriteFile(filepath.Join(dir, RevokedFile), nil); err != nil {
 		t.Fatal(err)
 	}

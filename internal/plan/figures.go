@@ -1,6 +1,6 @@
 package plan
 
-// Figure is a number that formulas stand on, and where it is from.
+// Figure is a number that formulas use, with its source.
 type Figure struct {
 	Name   string  `json:"name"`
 	Value  float64 `json:"value"`
@@ -13,8 +13,8 @@ type Figure struct {
 // Kind says how far a figure is to be trusted.
 type Kind string
 
-// A constant is by definition, a measured figure was measured on Shortline, an estimated one was not, and chosen is a margin that
-// somebody else may choose differently.
+// A constant is true by definition. A measured figure was measured on Shortline, and an estimated one was not. A chosen
+// figure is a margin that others may choose differently.
 const (
 	Constant  Kind = "constant"
 	Measured  Kind = "measured"
@@ -29,7 +29,7 @@ const (
 	estimate = "an estimate, not measured"
 )
 
-// Figures are the defaults. They are from one machine with 2 cores, so the CPU times are those of its kind of core.
+// Figures returns the defaults. They come from one machine with 2 cores, so the CPU times apply to its kind of core.
 func Figures() []Figure {
 	return []Figure{
 		{"bits_per_byte", 8, "bit/B", "", "definition", Constant},

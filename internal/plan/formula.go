@@ -15,11 +15,11 @@ type quantity struct {
 	unit  unit
 }
 
-// world holds what formulas may name.
+// world holds the variables that formulas may use.
 type world map[string]quantity
 
-// eval computes a formula: names, numbers, + - * /, parentheses, and the functions below. It returns an error where a name is
-// unknown or where units do not agree, so that bytes are never added to bits.
+// eval computes a formula: names, numbers, + - * /, parentheses, and the functions below. It returns an error where a
+// name is unknown or where units do not agree, so that bytes are never added to bits.
 //
 //	ceil(x)            the next whole number
 //	max(x, …), min(…)  of one unit
@@ -100,7 +100,7 @@ func combine(op token.Token, x, y quantity) (quantity, error) {
 func call(name string, args []quantity, tiers func(float64) float64) (quantity, error) {
 	switch {
 	case name == "ceil" && len(args) == 1:
-		// What is whole but for the rounding of floating point stays as it is.
+		// Do not round up a whole number because of floating-point error.
 		return quantity{math.Ceil(args[0].value - 1e-9*math.Abs(args[0].value)), args[0].unit}, nil
 	case (name == "max" || name == "min") && len(args) > 0:
 		q := args[0]

@@ -1,6 +1,6 @@
 package plan
 
-// formula is one line of the plan: what stands here is both what is computed and what --explain shows.
+// formula is one line of the plan. The same text is evaluated and is shown by --explain.
 type formula struct {
 	section, name, unit string
 	formula             string
@@ -8,7 +8,7 @@ type formula struct {
 	shown               bool // in the table without --explain
 }
 
-// traffic depends on which of the two ways the updates were given in, and nothing else does.
+// traffic returns the only formulas that depend on how the update rate was given: as an interval or per day.
 func traffic(in Input) []formula {
 	updates := "stores / update_every"
 	if in.EventsPerDay > 0 {
@@ -34,7 +34,7 @@ func traffic(in Input) []formula {
 	}
 }
 
-// nodeFormulas are for one kind of machine; node_memory_needed, node_cores_left and node_network_left say whether it fits.
+// nodeFormulas are for one kind of machine. node_memory_needed and node_cores_left say whether it fits.
 var nodeFormulas = func() []formula {
 	const s = "Edge nodes"
 	return []formula{
@@ -96,7 +96,7 @@ var databaseFormulas = func() []formula {
 	}
 }()
 
-// networkFormulas are about what goes between regions and zones, and about what is archived.
+// networkFormulas cover the traffic between regions and zones, and the archives.
 var networkFormulas = func() []formula {
 	const s = "Between regions"
 	return []formula{
@@ -137,14 +137,14 @@ var costFormulas = func() []formula {
 	}
 }()
 
-// availability takes regions to fail independently of each other.
+// availability assumes that regions fail independently.
 func availability(in Input) []formula {
 	const s = "Availability"
 	reads, writes := "regions_all_down + rerouting", "no_majority + failing_over"
 	failing := "outages_per_year * failover_s / (seconds_per_day * days_per_year)"
 	rerouting := "outages_per_year * reroute_s / (seconds_per_day * days_per_year)"
 	if in.Regions == 1 {
-		failing, rerouting = "0", "0" // there is nowhere to go to
+		failing, rerouting = "0", "0" // there is no other region
 	}
 	return []formula{
 		{s, "region_down", "day/year", "(1 - region_availability) * days_per_year", "one region alone is down", true},

@@ -6,18 +6,18 @@ import (
 	"math"
 )
 
-// Input is what is to be planned for. The zero value is not valid; begin with a Preset.
+// Input is the workload to plan for. The zero value is not valid, so begin with a Preset.
 type Input struct {
 	Stores         float64 // how many there are
-	People         float64 // connected at once at the busiest, each by one live connection
-	Follows        float64 // stores that one of them follows
-	SearchesPerH   float64 // nearby searches an hour of one connected person
-	UpdateEveryS   float64 // mean seconds between two updates of a store; 0: EventsPerDay counts
-	EventsPerDay   float64 // updates of queues a day, all stores together; 0: UpdateEveryS counts
-	ReadsPerWrite  float64 // reads a write, beside those of connected people
-	Peak           float64 // the busiest hour over the mean
+	People         float64 // connected at the peak, each with one live connection
+	Follows        float64 // stores that each person follows
+	SearchesPerH   float64 // nearby searches per hour and connected person
+	UpdateEveryS   float64 // mean seconds between two updates of a store; 0: use EventsPerDay
+	EventsPerDay   float64 // queue updates per day, over all stores; 0: use UpdateEveryS
+	ReadsPerWrite  float64 // reads per write, in addition to those of connected people
+	Peak           float64 // ratio of the busiest hour to the mean
 	Regions        float64
-	RegionsLost    float64 // that may be gone while the others bear everything
+	RegionsLost    float64 // how many may be down while the others carry the whole load
 	KeptYears      float64 // of hourly history
 	ArchiveEvents  bool    // keep every single update that long too, in a bucket
 	RoundTripS     float64 // seconds between the primary region and the nearest standby
@@ -25,8 +25,8 @@ type Input struct {
 	OutagesPerYear float64 // of one region
 }
 
-// Preset returns a starting point. Small is day one: 10,000 stores and 1,000,000 people connected. Large is 500 M events a day
-// at 100 reads a write, kept 5 years.
+// Preset returns a starting point. Small is day one: 10,000 stores and 1,000,000 people connected. Large is 500 M
+// events a day at 100 reads a write, kept 5 years.
 func Preset(name string) (Input, error) {
 	in := Input{Stores: 10_000, People: 1_000_000, Follows: 5, SearchesPerH: 6, UpdateEveryS: 60, Peak: 2,
 		Regions: 3, RegionsLost: 1,
@@ -68,9 +68,8 @@ func (in Input) Validate() error {
 	bound("events-per-day", in.EventsPerDay, 0, 1e12, "updates a day of all stores together")
 	bound("outages-per-year", in.OutagesPerYear, 0, 1000, "outages of one region")
 	if !(in.Availability > 0 && in.Availability < 100) {
-		faults = append(faults,
-			fmt.Errorf("--region-availability %g: per cent, more than 0 and less than 100, such as 99.9",
-				in.Availability))
+		faults = append(faults, fmt.Errorf(
+			"--region-availability %g: per cent, more than 0 and less than 100, such as 99.9", in.Availability))
 	}
 	switch {
 	case in.EventsPerDay > 0 && in.UpdateEveryS > 0:

@@ -1,9 +1,9 @@
-// Package plan tells what a deployment of Shortline needs: from stores, people, updates and regions to nodes, memory, Redis,
-// PostgreSQL, bandwidth, money, and how available all of it is.
+// Package plan sizes a deployment of Shortline. From stores, people, updates and regions it computes nodes, memory,
+// Redis, PostgreSQL, bandwidth, cost and availability.
 //
-// It promises that what it shows is what it computes: the formulas are text that is evaluated, units included, so none can
-// drift from its explanation and none can mix bits with bytes. It reads no clock, file or network, and knows nothing of
-// the rest of Shortline.
+// It promises that it shows exactly what it computes. Formulas are text that it evaluates with units. So a formula
+// cannot drift from its explanation, or mix bits with bytes. The package reads no clock, file or network, and knows
+// nothing of the rest of Shortline.
 package plan
 
 import (
@@ -13,7 +13,7 @@ import (
 	"strings"
 )
 
-// Plan is the answer.
+// Plan is the computed size and cost of a deployment.
 type Plan struct {
 	Input    []Figure     `json:"input"`
 	Figures  []Figure     `json:"figures"`
@@ -21,7 +21,7 @@ type Plan struct {
 	Costs    []Line       `json:"costs"` // in the order in which they are added up; the total is not among them
 	Machines MachineNames `json:"machines"`
 	Warnings []string     `json:"warnings"`
-	// PricesOf and PricesFrom say how old the prices are, and whose.
+	// PricesOf and PricesFrom are the date and the source of the prices.
 	PricesOf   string `json:"prices_of"`
 	PricesFrom string `json:"prices_from"`
 }
@@ -56,15 +56,14 @@ func (p *Plan) Line(name string) (Line, bool) {
 	return Line{}, false
 }
 
-// New computes a plan. The error tells every fault of the input, or that no machine of the price list is large enough.
+// New computes a plan. The error lists every fault of the input, or says that no listed machine is large enough.
 func New(in Input, figures []Figure, prices *Prices) (*Plan, error) {
 	if err := in.Validate(); err != nil {
 		return nil, err
 	}
-	c := &calculation{
-		world: world{}, prices: prices, plan: &Plan{Input: in.figures(), Figures: figures, PricesOf: prices.Date,
-			PricesFrom: prices.Source, Warnings: []string{}},
-	}
+	c := &calculation{world: world{}, prices: prices, plan: &Plan{
+		Input: in.figures(), Figures: figures, PricesOf: prices.Date, PricesFrom: prices.Source, Warnings: []string{},
+	}}
 	for _, f := range append(append(c.plan.Input, figures...), prices.figures()...) {
 		u, err := parseUnit(f.Unit)
 		if err != nil {
@@ -79,7 +78,7 @@ func New(in Input, figures []Figure, prices *Prices) (*Plan, error) {
 	return c.plan, nil
 }
 
-// figures are the input as formulas name it.
+// figures returns the input under the names that formulas use.
 func (in Input) figures() []Figure {
 	voters, witnesses := in.Regions, 0.0
 	if in.Regions == 2 {
@@ -188,7 +187,7 @@ func (c *calculation) formulaOf(name string) string {
 	return l.Formula
 }
 
-// with returns the world in which machines of that list are m.
+// with returns the variables with m as the machine chosen from list.
 func (w world) with(list string, m Machine) world {
 	out := maps.Clone(w)
 	set := func(name string, v float64, u unit) { out[name] = quantity{v, u} }
@@ -210,7 +209,7 @@ func (w world) with(list string, m Machine) world {
 	return out
 }
 
-// choose returns the machine with which the formulas come out cheapest; the first of equal ones.
+// choose returns the machine that gives the lowest cost. On a tie the first one wins.
 func (c *calculation) choose(
 	list string, machines []Machine, formulas []formula, usd string, fits func(world) bool,
 ) (Machine, error) {
@@ -225,9 +224,8 @@ func (c *calculation) choose(
 		}
 	}
 	if best < 0 {
-		return Machine{},
-			fmt.Errorf("no machine among the %s of the price list is large enough; add a larger one (--prices), "+
-				"or plan for less", list)
+		return Machine{}, fmt.Errorf("no machine among the %s of the price list is large enough; "+
+			"add a larger one (--prices), or plan for less", list)
 	}
 	return machines[best], nil
 }
@@ -299,7 +297,7 @@ func replaceNames(formula string, pairs []string) string {
 	return out.String()
 }
 
-// warn says what the figures do not say by themselves.
+// warn adds warnings about problems that the numbers alone do not show.
 func (c *calculation) warn(in Input) {
 	value := func(name string) float64 { return c.world[name].value }
 	warn := func(format string, args ...any) {
@@ -334,7 +332,7 @@ func (c *calculation) warn(in Input) {
 	warn("not in the cost: taxes, support, monitoring, DNS queries, keys, backups beside the archived log, people")
 }
 
-// Number writes a number for people: three or four digits that count, with thousands separated.
+// Number formats a number for people, with three or four significant digits and thousands separators.
 func Number(v float64) string {
 	a := math.Abs(v)
 	switch {

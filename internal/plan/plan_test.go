@@ -34,7 +34,7 @@ func compute(t *testing.T, in Input) *Plan {
 	return p
 }
 
-// near checks a result against a number that was worked out by hand.
+// near checks a result against an independently computed number.
 func near(t *testing.T, p *Plan, name string, want float64) {
 	t.Helper()
 	l, ok := p.Line(name)
@@ -50,10 +50,11 @@ func TestSmallByHand(t *testing.T) {
 	p := compute(t, preset(t, "small"))
 	near(t, p, "updates", 10_000.0/60)
 	near(t, p, "updates_peak", 1000.0/3)
-	near(t, p, "reads", 500_000.0*6/3600)                        // half of the million people are there in the mean
+	near(t, p, "reads", 500_000.0*6/3600)                        // on average half of the million people are connected
 	near(t, p, "messages_peak", 500_000.0/3)                     // 333 changes for 500 followers each
 	near(t, p, "egress_peak", 8*(5000.0/3*2451+500_000.0/3*176)) // (1,666.67 × 2,451 + 166,666.67 × 176) B/s × 8
-	near(t, p, "nodes_per_region", 6)                            // 1,000,000 people on two regions with 100,000 a node, and one more
+	// 1,000,000 people on two regions with 100,000 a node, and one more
+	near(t, p, "nodes_per_region", 6)
 	near(t, p, "node_connections", 100_000)
 	near(t, p, "nodes", 18)
 	near(t, p, "node_memory_needed", (314572800+10_000*219+10_000*350+100_000*12902.4)/0.75/1073741824)
@@ -109,8 +110,8 @@ func TestInternetTiers(t *testing.T) {
 	}
 }
 
-// Whatever is asked for: what is needed fits what was chosen, no number is negative or none, costs add up, and nodes
-// for more people are never cheaper.
+// For any input, the chosen machines are large enough, no number is negative or NaN, and the costs add up. Nodes for
+// more people are never cheaper.
 func TestAnyInput(t *testing.T) {
 	rng := rand.New(rand.NewPCG(7, 7))
 	upTo := func(exp float64) float64 { return math.Trunc(math.Pow(10, rng.Float64()*exp)) }

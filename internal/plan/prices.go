@@ -21,11 +21,11 @@ type Machine struct {
 	Name        string  `yaml:"name"`
 	VCPU        float64 `yaml:"vcpu"`
 	MemoryGiB   float64 `yaml:"memory_gib"`
-	NetworkGbit float64 `yaml:"network_gbit"` // 10^9 bits a second that it may send for long
+	NetworkGbit float64 `yaml:"network_gbit"` // sustained bandwidth for sending, in 10^9 bits a second
 	USDHour     float64 `yaml:"usd_hour"`
 }
 
-// Tier is the price of traffic up to a number of GB a month; 0 means without end.
+// Tier is the price of traffic up to a number of GB a month. 0 means no limit.
 type Tier struct {
 	UpToGB float64 `yaml:"up_to_gb"`
 	USD    float64 `yaml:"usd"`
@@ -52,8 +52,8 @@ type Prices struct {
 	NATUSDHour          float64 `yaml:"nat_usd_hour"`
 }
 
-// ParsePrices reads a price list in YAML (of which JSON is a part). A name that is not known is an error, for it would silently
-// cost nothing. Every fault is told.
+// ParsePrices reads a price list in YAML or JSON, and reports every fault. An unknown name is an error, because a
+// misspelled item would silently cost nothing.
 func ParsePrices(data []byte) (*Prices, error) {
 	var p Prices
 	dec := yaml.NewDecoder(bytes.NewReader(data))
@@ -75,8 +75,11 @@ func (p *Prices) validate() error {
 		name, also    string
 		machines      []Machine
 		vcpu, network bool
-	}{{"nodes", ", vcpu, network_gbit", p.Nodes, true, true}, {"databases", ", vcpu", p.Databases, true, false},
-		{"caches", "", p.Caches, false, false}} {
+	}{
+		{"nodes", ", vcpu, network_gbit", p.Nodes, true, true},
+		{"databases", ", vcpu", p.Databases, true, false},
+		{"caches", "", p.Caches, false, false},
+	} {
 		if len(list.machines) == 0 {
 			fault("%s: name one machine at least", list.name)
 		}
@@ -90,12 +93,13 @@ func (p *Prices) validate() error {
 	for _, one := range []struct {
 		name string
 		v    float64
-	}{{"witness_usd_hour", p.WitnessUSDHour}, {"volume_usd_gib_month", p.VolumeUSDGiBMonth},
-		{"volume_max_gib", p.VolumeMaxGiB},
-		{"bucket_usd_gb_month", p.BucketUSDGBMonth}, {"between_regions_usd_gb", p.BetweenRegionsUSDGB},
-		{"between_zones_usd_gb", p.BetweenZonesUSDGB},
+	}{
+		{"witness_usd_hour", p.WitnessUSDHour}, {"volume_usd_gib_month", p.VolumeUSDGiBMonth},
+		{"volume_max_gib", p.VolumeMaxGiB}, {"bucket_usd_gb_month", p.BucketUSDGBMonth},
+		{"between_regions_usd_gb", p.BetweenRegionsUSDGB}, {"between_zones_usd_gb", p.BetweenZonesUSDGB},
 		{"balancer_usd_hour", p.BalancerUSDHour}, {"balancer_unit_usd_hour", p.BalancerUnitUSDHour},
-		{"nat_usd_hour", p.NATUSDHour}} {
+		{"nat_usd_hour", p.NATUSDHour},
+	} {
 		if bad(one.v) {
 			fault("%s: %g is not a price", one.name, one.v)
 		}
@@ -114,7 +118,7 @@ func (p *Prices) validate() error {
 	return errors.Join(faults...)
 }
 
-// internet tells what gb GB sent to the internet in a month cost.
+// internet returns the cost of sending gb GB to the internet in a month.
 func (p *Prices) internet(gb float64) float64 {
 	usd, from := 0.0, 0.0
 	for _, t := range p.InternetUSDGB {

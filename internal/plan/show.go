@@ -10,7 +10,8 @@ import (
 	"strings"
 )
 
-// Human writes a result as people say it: bits a second as Mbit/s, a share close to 1 as per cent, seconds of a year as hours.
+// Human formats a result for people: bits a second as Mbit/s, a share close to 1 as per cent, and seconds a year as
+// hours.
 func Human(l Line) string {
 	switch v := l.Value; {
 	case l.Unit == "bit/s":
@@ -36,7 +37,7 @@ func Human(l Line) string {
 	case l.Unit == "day/year":
 		return Human(Line{Value: v * 86400, Unit: "s/year"})
 	case strings.HasSuffix(l.Name, "_available"):
-		// As many digits as tell it from 100 %.
+		// Use enough digits to distinguish it from 100 %.
 		digits := max(2, int(math.Ceil(-math.Log10(math.Max(1-v, 1e-12))))-1)
 		return strings.TrimSuffix(strings.TrimRight(strconv.FormatFloat(v*100, 'f', digits, 64), "0"), ".") + " %"
 	case l.Unit == "USD/month":
@@ -49,7 +50,7 @@ func Human(l Line) string {
 	return Number(l.Value) + " " + l.Unit
 }
 
-// Override replaces the values of figures. Every fault is told.
+// Override replaces the values of figures. It reports every fault.
 func Override(figures []Figure, values map[string]string) ([]Figure, error) {
 	out := slices.Clone(figures)
 	var faults []error

@@ -8,11 +8,11 @@ import (
 )
 
 // unit is a product of base units with exponents, such as B/s or USD/GB. Counts (stores, people, nodes, CPU cores) have
-// none. Bases are never converted into each other by themselves: a bit is not a byte, a GiB is not a GB, an hour is not
-// 3,600 s, unless a formula multiplies by the constant that says how many there are.
+// no unit. Base units are never converted implicitly. To turn bits into bytes, GiB into GB or hours into seconds, a
+// formula must use the conversion constant.
 type unit map[string]int
 
-// bases are the units there are.
+// bases lists all base units.
 var bases = []string{"B", "GB", "GiB", "bit", "s", "h", "day", "month", "year", "USD"}
 
 // parseUnit reads "", "1/s", "B/s", "USD/GB/month".

@@ -8,15 +8,16 @@ import (
 	"go.opentelemetry.io/otel/trace"
 )
 
-// Handler lets requests begin spans, or go on with those of the caller. nil: h as it is.
+// Handler starts a span for each request, and continues the caller's trace if there is one. If provider is nil, it
+// returns h.
 func Handler(h http.Handler, provider trace.TracerProvider, more ...otelhttp.Option) http.Handler {
 	if provider == nil {
 		return h
 	}
-	return otelhttp.NewHandler(h,
-		"", append(more, otelhttp.WithTracerProvider(provider), otelhttp.WithPropagators(Propagator),
-			otelhttp.WithMeterProvider(metric.NewMeterProvider()), // Prometheus has ours
-			otelhttp.WithSpanNameFormatter(func(_ string, r *http.Request) string {
-				return r.Method + " " + r.URL.Path
-			}))...)
+	return otelhttp.NewHandler(h, "", append(more,
+		otelhttp.WithTracerProvider(provider), otelhttp.WithPropagators(Propagator),
+		otelhttp.WithMeterProvider(metric.NewMeterProvider()), // our metrics use Prometheus
+		otelhttp.WithSpanNameFormatter(func(_ string, r *http.Request) string {
+			return r.Method + " " + r.URL.Path
+		}))...)
 }

@@ -1,8 +1,8 @@
-// Package span begins spans of OpenTelemetry below the doors of a process: the doors (HTTP, other nodes) decide whether a
-// request belongs to a trace and put that into its context; everything behind them goes on with what the context has.
+// Package span starts OpenTelemetry spans inside a process. The entry points (HTTP, calls from other nodes) decide
+// whether a request is traced, and put that into its context. All other code follows the context.
 //
-// It promises that where tracing is off, or a request is not sampled, nothing is allocated and nothing but the context is
-// looked at. There is no global provider: a span comes from the provider of the one above it. It knows nothing of Shortline.
+// It promises that if tracing is off or a request is not sampled, it allocates nothing and reads only the context.
+// There is no global provider: a span uses its parent's provider. The package knows nothing of Shortline.
 package span
 
 import (
@@ -28,8 +28,8 @@ func Of(ctx context.Context) trace.Span {
 	return nil
 }
 
-// Begin begins a span below the one of ctx, if that is recorded. Else the span does nothing. Give attributes to it with
-// SetAttributes, after a look at IsRecording, so that they cost nothing where nobody records them.
+// Begin starts a child of the span in ctx, if that is recorded. Otherwise the returned span does nothing. Check
+// IsRecording before SetAttributes, so that unrecorded attributes cost nothing.
 func Begin(ctx context.Context, name string, kind trace.SpanKind) (context.Context, trace.Span) {
 	above := Of(ctx)
 	if above == nil {
@@ -38,8 +38,9 @@ func Begin(ctx context.Context, name string, kind trace.SpanKind) (context.Conte
 	return above.TracerProvider().Tracer(Scope).Start(ctx, name, trace.WithSpanKind(kind))
 }
 
-// Join begins one span for work that is done for many: below the first of them, and linked to all others, which are linked
-// to it. nil stands for one that is not recorded; if all are, ctx is returned and the span does nothing.
+// Join starts one span for work that is shared by many spans. It is a child of the first, and is linked both ways with
+// the others. A nil entry is a span that is not recorded. If all are nil, Join returns ctx and a span that does
+// nothing.
 func Join(ctx context.Context, name string, kind trace.SpanKind, spans []trace.Span) (context.Context, trace.Span) {
 	var first trace.Span
 	var links []trace.Link
@@ -65,10 +66,10 @@ func Join(ctx context.Context, name string, kind trace.SpanKind, spans []trace.S
 	return ctx, joined
 }
 
-// maxLinks is what the SDK keeps of links by default.
+// maxLinks is the SDK's default limit on links.
 const maxLinks = 128
 
-// End ends a span with the error that its work ended with, or nil.
+// End ends a span and records err, which may be nil.
 func End(s trace.Span, err error) {
 	if err != nil && s.IsRecording() {
 		s.SetStatus(codes.Error, err.Error())

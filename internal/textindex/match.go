@@ -7,13 +7,13 @@ import (
 	"unicode/utf8"
 )
 
-// signature is a Bloom filter of the beginnings of words. It rules most stores out without a look at their text.
+// signature is a Bloom filter of word prefixes. It rules out most stores without reading their text.
 type signature [2]uint64
 
-// signedBytes is the length of the longest beginning in a signature.
+// signedBytes is the length of the longest prefix in a signature.
 const signedBytes = 6
 
-// add adds the beginnings of text. Like a match, they run over blanks and stop at the end of a field.
+// add adds the prefixes of text. Like a match, they skip blanks and stop at the end of a field.
 func (s *signature) add(text []byte) {
 	hash, n := uint64(0), 0
 	for i, c := range text {
@@ -61,7 +61,7 @@ func compile(query string) *pattern {
 }
 
 // penalty rates a store's text from 1 (best) to 64, or returns 0 if a term is missing. It is the mean of the terms'
-// penalties, times 16 if they do not stand in a row.
+// penalties, times 16 if the terms are not consecutive.
 func (p *pattern) penalty(text []byte) float32 {
 	sum := 0
 	for _, term := range p.terms {
@@ -77,8 +77,8 @@ func (p *pattern) penalty(text []byte) float32 {
 	return float32(sum) / float32(len(p.terms))
 }
 
-// termPenalty is 1 for a whole word of the name or the brand. It doubles for the mere beginning of a word, and again
-// in the address. It is 0 if the text lacks the term.
+// termPenalty is 1 for a whole word of the name or the brand. It doubles for a prefix, and doubles again in the
+// address. It is 0 if the text lacks the term.
 func termPenalty(text, term []byte) int {
 	best := 0
 	for at := 0; best != 1; at++ {

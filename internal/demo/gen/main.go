@@ -1,8 +1,7 @@
 // Command gen writes the demo stores, internal/demo/stores.csv.gz, from GeoNames' list of places and a map of the land.
 //
-// The same inputs and the same release of Go give the same bytes: every store's chances come from a generator seeded with
-// the GeoNames id of its city, and the file carries no time. README.md in the folder above tells where the inputs come from
-// and has the commands.
+// The same inputs and Go release give the same bytes. Each store's random numbers are seeded with the GeoNames id of
+// its city, and the file has no timestamp. README.md in the parent folder has the inputs' sources and the commands.
 package main
 
 import (

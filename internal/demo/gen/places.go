@@ -24,8 +24,8 @@ type place struct {
 	zone       string
 }
 
-// readPlaces reads a GeoNames table (tab separated, 19 columns), the most populous first, ties by id. Places that are gone
-// and those whose names are not fit for a shop sign are left out.
+// readPlaces reads a GeoNames table (tab separated, 19 columns). It returns the most populous places first, then orders
+// by id. It skips places that no longer exist, and names that do not suit a shop sign.
 func readPlaces(path string) ([]place, error) {
 	f, err := os.Open(path)
 	if err != nil {
@@ -81,7 +81,7 @@ func signable(name string) bool {
 
 const kmPerDegree = 111.195
 
-// kmBetween is good for the few dozen kilometres that it is asked for.
+// kmBetween approximates a distance. It is accurate enough for the few dozen kilometres needed here.
 func kmBetween(lat1, lng1, lat2, lng2 float64) float64 {
 	dx := math.Remainder(lng2-lng1, 360) * math.Cos((lat1+lat2)/2*math.Pi/180)
 	return kmPerDegree * math.Hypot(lat2-lat1, dx)

@@ -16,7 +16,7 @@ const (
 	minPopulation = 100_000
 	// growth makes the number of stores grow slower than the city.
 	growth = 0.8
-	// seed turns the dice for all stores; another one gives another chain.
+	// seed is the random seed for all stores. Another seed gives another chain.
 	seed = 0x5ca1ab1e
 )
 
@@ -54,7 +54,7 @@ func plan(places []place, mask *land, n int) (stores []shortline.Store, wet int)
 	return stores, wet
 }
 
-// cityFor is the city in the address of a store at site: a neighbouring city or state counts, a quarter does not.
+// cityFor returns the city for the address of a store at site. It uses a neighbouring city or state, but not a quarter.
 func cityFor(site, city *place) string {
 	if site.code != "PPLX" && (site.state != city.state || site.population >= minPopulation) {
 		return site.name
@@ -64,7 +64,8 @@ func cityFor(site, city *place) string {
 
 func round5(v float64) float64 { return math.Round(v*1e5) / 1e5 }
 
-// citiesOf picks the places that get stores of their own: no quarters of cities, but the largest place of each country.
+// citiesOf picks the places that get their own stores. It skips quarters of cities, and includes the largest place of
+// each country.
 func citiesOf(places []place) []*place {
 	var out []*place
 	seen := map[string]bool{}
@@ -124,8 +125,8 @@ func allot(cities []*place, n int) []int {
 	return quota
 }
 
-// area is a city with its quarters and suburbs. Most stores are thrown around those rather than around the centre: people
-// live there, so it is hardly ever a lake, a river or a mountain. The rest fills the gaps between them.
+// area is a city with its quarters and suburbs. Most stores are scattered around those, not around the centre. People
+// live there, so a store rarely lands in a lake, in a river or on a mountain. The other stores fill the gaps.
 type area struct {
 	city   *place
 	sites  []*place
@@ -134,7 +135,7 @@ type area struct {
 	jitter float64   // km, the same around a quarter
 }
 
-// inGaps is the share of the stores that are thrown around the centre of the city.
+// inGaps is the share of the stores that are scattered around the centre of the city.
 const inGaps = 0.3
 
 func newArea(city *place, g grid) *area {
@@ -154,7 +155,7 @@ func newArea(city *place, g grid) *area {
 	return a
 }
 
-// pick draws a point, on dry land unless that fails many times, and the site that gives it its name.
+// pick returns a random point and the site that names it. The point is on dry land unless many attempts fail.
 func (a *area) pick(r *rand.Rand, mask *land) (site *place, lat, lng float64, dry bool) {
 	at, _ := slices.BinarySearch(a.weight, r.Float64()*a.weight[len(a.weight)-1])
 	around, sigma := a.sites[at], a.jitter

@@ -8,17 +8,17 @@ import (
 	"strings"
 )
 
-// signs gives every store a name of its own in its country (in the USA: state): the place, and what is next door. The key
-// is the place as people write it, for GeoNames has several places of one name.
+// signs gives every store a name that is unique in its country, or in its state in the USA. A name is the place plus a
+// landmark. The key uses the place's name, because GeoNames has several places with the same name.
 type signs map[[3]string][]string
 
 var corners = []string{
-	"Station", "Market", "Square", "Old Town", "Park", "Arcade", "Row", "Gallery", "Gardens", "Corner", "Plaza",
-	"Terrace", "Mill", "Exchange", "Library", "Court", "Foundry", "Observatory", "Theatre", "Junction",
-	"Museum", "Hall",
+	"Station", "Market", "Square", "Old Town", "Park", "Arcade", "Row", "Gallery",
+	"Gardens", "Corner", "Plaza", "Terrace", "Mill", "Exchange", "Library", "Court",
+	"Foundry", "Observatory", "Theatre", "Junction", "Museum", "Hall",
 }
 
-// next returns the next unused name at the place; after all corners have had one, they are numbered.
+// next returns the next unused name at the place. Once all corners are used, it adds numbers.
 func (s signs) next(r *rand.Rand, p *place) string {
 	key := [3]string{p.country, p.state, p.name}
 	used := s[key]
