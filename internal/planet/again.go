@@ -16,24 +16,24 @@ import (
 	"github.com/shortline/shortline/regions"
 )
 
-// kept is what a planet whose folder stays needs to be started again.
+// kept holds what a kept planet needs to start again.
 type kept struct {
 	Regions []regions.ID `json:"regions"`
 	Nodes   int          `json:"nodes"`
-	// Key is the admin key, Cluster that of the processes, Password that of the databases' roles.
+	// Key is the admin key, Cluster is the cluster key, and Password is the password of the database roles.
 	Key      string `json:"key"`
 	Cluster  string `json:"cluster"`
 	Password string `json:"password"`
 	// Files is the folder of the databases.
 	Files string `json:"files"`
-	// Ports are those of each program. One that somebody else has by then is replaced.
+	// Ports lists each program's ports. A port that is taken at the next start is replaced.
 	Ports map[string][]int `json:"ports"`
 }
 
-// keptFile is in the planet's folder once the planet has been complete, lockFile as long as it is there.
+// keptFile is written to the planet's folder once the planet has fully started. lockFile stays as long as the folder.
 const keptFile, lockFile = "kept.json", "planet.lock"
 
-// again takes over what Options.Keep has left in the folder, nil where there is no such thing.
+// again loads what Options.Keep left in the folder, and updates o to match. It returns nil if nothing was kept.
 func (o *Options) again() (*kept, error) {
 	if o.Dir == "" {
 		return nil, nil
@@ -63,7 +63,7 @@ func (o *Options) again() (*kept, error) {
 // cleanUpTime is how long the guard of a planet that was killed may take.
 const cleanUpTime = 10 * time.Second
 
-// lockFolder locks a folder that stays, until this process and its guard have ended.
+// lockFolder locks a kept folder until this process and its guard have ended.
 func lockFolder(dir string) (*os.File, error) {
 	lock, err := os.OpenFile(filepath.Join(dir, lockFile), os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
@@ -80,7 +80,7 @@ func lockFolder(dir string) (*os.File, error) {
 	return lock, nil
 }
 
-// remember notes what again needs.
+// remember writes keptFile, for the next start.
 func (p *Planet) remember() error {
 	if !p.o.Keep {
 		return nil

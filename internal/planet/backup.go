@@ -13,7 +13,7 @@ import (
 // backup is where Backup puts a copy, beside the data folder.
 func (d *Database) backup() string { return filepath.Join(d.dir, "backup") }
 
-// Backup copies another region's server, which runs, to where Restore of this one finds it.
+// Backup copies another region's running server into d's backup folder, for Restore.
 func (d *Database) Backup(ctx context.Context, of *Database) error {
 	tools, err := launch.FindPostgres("")
 	if err != nil {
@@ -31,13 +31,13 @@ func (d *Database) Backup(ctx context.Context, of *Database) error {
 	return nil
 }
 
-// Restore puts the backup in the place of the data of a server that does not run, and returns where that is kept.
+// Restore replaces a stopped server's data with the backup. It returns the folder that now holds the old data.
 func (d *Database) Restore() (before string, err error) {
 	before = d.Data() + ".before"
 	return before, errors.Join(os.Rename(d.Data(), before), os.Rename(d.backup(), d.Data()))
 }
 
-// Revert is Restore after which the data that was there is the backup.
+// Revert swaps a stopped server's data with the backup.
 func (d *Database) Revert() error {
 	before, err := d.Restore()
 	if err != nil {
@@ -46,7 +46,7 @@ func (d *Database) Revert() error {
 	return os.Rename(before, d.backup())
 }
 
-// Wipe removes all that a database that does not run has on its disk, its agent's memory too.
+// Wipe removes all files of a stopped database, including its agent's state.
 func (d *Database) Wipe() error {
 	all, err := os.ReadDir(d.dir)
 	for _, entry := range all {

@@ -10,10 +10,10 @@ import (
 	"github.com/shortline/shortline/regions"
 )
 
-// deployment is the name of every planet's.
+// deployment is the deployment name of every planet.
 const deployment = "planet"
 
-// identity makes a certificate for one process, anew at each start, and returns the flags that name it.
+// identity issues a new certificate for one process at each start, and returns the flags that name it.
 func (p *Planet) identity(region regions.ID, name string) ([]string, error) {
 	dir := filepath.Join(p.dir, "ca")
 	authority, err := pki.Open(dir) // somebody may have rotated it
@@ -26,7 +26,7 @@ func (p *Planet) identity(region regions.ID, name string) ([]string, error) {
 	}
 	base := filepath.Join(dir, name)
 	for path, text := range map[string][]byte{base + ".pem": cert, base + ".key": key} {
-		if err := os.WriteFile(path, text, 0o600); err != nil { // not synced: nothing of it is needed after a crash
+		if err := os.WriteFile(path, text, 0o600); err != nil { // no sync: it is not needed after a crash
 			return nil, err
 		}
 	}
@@ -34,14 +34,14 @@ func (p *Planet) identity(region regions.ID, name string) ([]string, error) {
 		"--cluster-tls-cert", base + ".pem", "--cluster-tls-key", base + ".key"}, nil
 }
 
-// Identity makes a certificate of this planet for somebody else who takes part.
+// Identity issues a certificate of this planet for an outside participant.
 func (p *Planet) Identity(region regions.ID, name string) (pki.Files, error) {
 	_, err := p.identity(region, name)
 	base := filepath.Join(p.dir, "ca", name)
 	return pki.Files{CA: filepath.Join(p.dir, "ca", pki.BundleFile), Cert: base + ".pem", Key: base + ".key"}, err
 }
 
-// Revoke takes the certificate in a file back, for all processes.
+// Revoke revokes the certificate in a file, for all processes.
 func (p *Planet) Revoke(cert string) error {
 	authority, err := pki.Open(filepath.Join(p.dir, "ca"))
 	if err != nil {
@@ -61,7 +61,7 @@ func (p *Planet) ClusterKey() string {
 	return p.clusterKey
 }
 
-// Secrets are all that must be seen nowhere: keys and passwords.
+// Secrets returns the keys and passwords that must never leak.
 func (p *Planet) Secrets() []string {
 	key, _ := os.ReadFile(filepath.Join(p.dir, "ca", "ca.key"))
 	return []string{p.key, p.ClusterKey(), p.password, string(key)}

@@ -18,9 +18,8 @@ import (
 	"github.com/shortline/shortline/regions"
 )
 
-// Database is a region's PostgreSQL with the agent that looks after it, `shortline db`. What is done to it as a server
-// (Kill, Pause, Stop, Start) is done to both; KillServer and PauseServer do it to PostgreSQL alone. Its methods may be called from several
-// goroutines.
+// Database is a region's PostgreSQL with its agent, `shortline db`. Kill, Pause, Stop and Start act on both. KillServer
+// and PauseServer act only on PostgreSQL. It is safe for concurrent use.
 type Database struct {
 	program // the agent; PostgreSQL is a descendant
 	region  *Region
@@ -51,7 +50,7 @@ func (p *Planet) newDatabase(r *Region) (*Database, error) {
 	return d, d.mount(p.o.DatabaseBytes)
 }
 
-// mount makes the folder a file system of so many bytes, unless that is 0.
+// mount mounts a file system of the given size on the folder. It does nothing for 0.
 func (d *Database) mount(bytes int64) error {
 	if bytes == 0 {
 		return nil
@@ -80,10 +79,10 @@ func (d *Database) unmount() error {
 	return nil
 }
 
-// fillerFile takes the room of a database's file system.
+// fillerFile uses up the free space of a database's file system.
 const fillerFile = "filler"
 
-// Fill leaves no room on the database's file system, which takes Options.DatabaseBytes, until Clear.
+// Fill keeps the database's file system full until Clear. It requires Options.DatabaseBytes.
 func (d *Database) Fill() error {
 	if !d.mounted {
 		return errors.New("the database has no file system of its own: see Options.DatabaseBytes")
@@ -107,10 +106,10 @@ func (d *Database) Fill() error {
 // Clear ends Fill.
 func (d *Database) Clear() error { return os.Remove(filepath.Join(d.dir, fillerFile)) }
 
-// Lost are the files in which the agent has saved what only this server had.
+// Lost returns the files in which the agent saved data that only this server had.
 func (d *Database) Lost() ([]string, error) { return filepath.Glob(filepath.Join(d.dir, "lost", "*")) }
 
-// agentCommand starts the agent, which is ready when its server answers.
+// agentCommand returns the command that starts the agent. The agent is ready when its server answers.
 func (d *Database) agentCommand() (*exec.Cmd, error) {
 	args, err := d.planet.databaseArgs(d)
 	if err != nil {
@@ -122,12 +121,13 @@ func (d *Database) agentCommand() (*exec.Cmd, error) {
 	return cmd, nil
 }
 
-// passwordFile has what this region's agent takes for the password of replication.
+// passwordFile is where this region's agent reads the replication password.
 func (d *Database) passwordFile() string {
 	return filepath.Join(filepath.Dir(d.dir), "replication.password")
 }
 
-// SetReplicationPassword gives this region's agent a password of replication. What servers ask for is their own.
+// SetReplicationPassword sets the replication password of this region's agent. It does not change the password that
+// servers require.
 func (d *Database) SetReplicationPassword(password string) error {
 	return durable.WriteFile(d.passwordFile(), []byte(password+"\n"))
 }
@@ -135,9 +135,9 @@ func (d *Database) SetReplicationPassword(password string) error {
 // databaseArgs is the one place that knows the flags of `shortline db`.
 func (p *Planet) databaseArgs(d *Database) ([]string, error) {
 	args := []string{"db", "--region", string(d.region.ID), "--db-dir", d.dir, "--db-bound",
-		"--db-sslmode", "disable", // the servers here speak no TLS, and to ask costs each connection a round trip
-		"--postgres-listen", d.addr.addr(), "--agent-listen", d.agent.addr(), "--agent-metrics-listen",
-		d.metrics.addr(), "--db-init-sql", p.schemaFile()}
+		"--db-sslmode", "disable", // these servers have no TLS, and asking costs each connection a round trip
+		"--postgres-listen", d.addr.addr(), "--agent-listen", d.agent.addr(),
+		"--agent-metrics-listen", d.metrics.addr(), "--db-init-sql", p.schemaFile()}
 	identity, err := p.identity(d.region.ID, d.name)
 	if err != nil {
 		return nil, err
@@ -172,20 +172,20 @@ func (p *Planet) databaseArgs(d *Database) ([]string, error) {
 func (d *Database) Kill() {
 	pid := d.ServerPID()
 	d.program.Kill()
-	// PostgreSQL is not this process's child: whoever inherits it takes note of its end a moment later.
+	// PostgreSQL is not our child. The process that inherits it reaps it a moment later.
 	for deadline := time.Now().Add(5 * time.Second); pid != 0 && syscall.Kill(pid, 0) == nil &&
 		time.Now().Before(deadline); {
 		time.Sleep(time.Millisecond)
 	}
 }
 
-// Addr is the server's TCP address, Agent that of the agent. Both stay the same over a restart.
+// Addr is the server's TCP address. Like Agent, it stays the same across restarts.
 func (d *Database) Addr() string { return d.addr.addr() }
 
 // Agent is the address at which the agent takes commands.
 func (d *Database) Agent() string { return d.agent.addr() }
 
-// Admin is the base URL at which the agent tells its metrics and whether it is ready.
+// Admin is the base URL of the agent's metrics and readiness check.
 func (d *Database) Admin() string { return "http://" + d.metrics.addr() }
 
 // Data is the server's data folder.
@@ -200,7 +200,7 @@ func (d *Database) connect(ctx context.Context, database string) (*pgx.Conn, err
 	return pgx.Connect(ctx, d.DSN(operatorRole, database))
 }
 
-// Rows returns what a query as the operator gives, as text; NULL is "".
+// Rows runs a query as the operator and returns the rows as text. NULL is "".
 func (d *Database) Rows(ctx context.Context, database, sql string) ([][]string, error) {
 	conn, err := d.connect(ctx, database)
 	if err != nil {
@@ -210,8 +210,7 @@ func (d *Database) Rows(ctx context.Context, database, sql string) ([][]string, 
 	return textRows(ctx, conn, sql)
 }
 
-// Hold begins a transaction as the operator, runs SQL in it and leaves it open until release is called, which rolls it back. It ends
-// with ctx, too.
+// Hold runs SQL as the operator in a transaction that stays open. Calling release or ending ctx rolls it back.
 func (d *Database) Hold(ctx context.Context, database, sql string) (release func(), err error) {
 	conn, err := d.connect(ctx, database)
 	if err != nil {
@@ -220,7 +219,8 @@ func (d *Database) Hold(ctx context.Context, database, sql string) (release func
 	return hold(ctx, conn, sql)
 }
 
-// ServerPID is PostgreSQL's own process, or 0 if it does not run. The agent starts it again after a crash, as another process.
+// ServerPID returns PostgreSQL's process id, or 0 if it is not running. The id changes when the agent restarts it after
+// a crash.
 func (d *Database) ServerPID() int {
 	text, err := os.ReadFile(filepath.Join(d.Data(), "postmaster.pid"))
 	if err != nil {
@@ -237,13 +237,13 @@ func (d *Database) ServerPID() int {
 // KillServer ends PostgreSQL alone with SIGKILL; the agent starts it again.
 func (d *Database) KillServer() error { return d.signalServer(syscall.SIGKILL) }
 
-// PauseServer freezes PostgreSQL's postmaster alone: it still takes connections, and nobody answers new ones. ResumeServer lets it go on.
+// PauseServer freezes only the postmaster, until ResumeServer. New connections are accepted but get no answer.
 func (d *Database) PauseServer() error { return d.signalServer(syscall.SIGSTOP) }
 
 // ResumeServer ends PauseServer.
 func (d *Database) ResumeServer() error { return d.signalServer(syscall.SIGCONT) }
 
-// FreezeServer stops all of PostgreSQL's processes, and not the agent; ThawServer lets them go on.
+// FreezeServer freezes all of PostgreSQL's processes, but not the agent, until ThawServer.
 func (d *Database) FreezeServer() error {
 	_, err := freeze(d.serverTree)
 	return err
@@ -288,7 +288,7 @@ func (d *Database) await(ctx context.Context, role string) error {
 	})
 }
 
-// schemaFile is where the SQL of a new database stands.
+// schemaFile is the file with the SQL that sets up a new database.
 func (p *Planet) schemaFile() string { return filepath.Join(p.dir, "roles.sql") }
 
 // newWitness makes a voter without data, for two regions.

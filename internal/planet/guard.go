@@ -9,8 +9,9 @@ import (
 	"syscall"
 )
 
-// guardScript cleans up after a process that could not: its standard input ends when that process does, however it does.
-// Then it ends the servers that still run, each with its signal (and SIGCONT for a paused one), and removes the folders.
+// guardScript cleans up after a process that died without doing so. Its standard input closes when that process ends,
+// for whatever reason. It then sends each remaining server its signal (and SIGCONT, in case it is paused), and removes
+// the folders.
 const guardScript = `
 trap '' INT TERM HUP
 pids=
@@ -27,7 +28,8 @@ while read -r verb what signal; do
 	esac
 done
 for p in $pids; do kill -"${p##*:}" "${p%%:*}"; kill -CONT "${p%%:*}"; done
-for i in 1 2 3 4 5 6 7 8 9 10 11 12 13 14 15 16 17 18 19 20 21 22 23 24 25 26 27 28 29 30 31 32 33 34 35 36 37 38 39 40; do
+for i in 1 2 3 4 5 6 7 8 9 10 11 12 13 14 15 16 17 18 19 20 \
+	21 22 23 24 25 26 27 28 29 30 31 32 33 34 35 36 37 38 39 40; do
 	left=
 	for p in $pids; do kill -0 "${p%%:*}" && left=1; done
 	[ "$left" ] || break
@@ -52,7 +54,8 @@ type guard struct {
 // startGuard starts a guard that removes folders, which need not be there yet.
 func startGuard(folders ...string) (*guard, error) { return startGuardOver(nil, folders...) }
 
-// startGuardOver is startGuard of one that keeps a file open, with its lock, to the end (nil: none).
+// startGuardOver is like startGuard. The guard also keeps the file lock open, and thus locked, until it exits. lock may
+// be nil.
 func startGuardOver(lock *os.File, folders ...string) (*guard, error) {
 	cmd := exec.Command("/bin/sh", append([]string{"-c", guardScript, "shortline-planet-guard"}, folders...)...)
 	cmd.Dir = "/"
@@ -70,7 +73,7 @@ func startGuardOver(lock *os.File, folders ...string) (*guard, error) {
 	return &guard{proc: proc, pipe: pipe}, nil
 }
 
-// signalNames are those that a shell knows everywhere.
+// signalNames are the signal names that every shell knows.
 var signalNames = map[syscall.Signal]string{syscall.SIGKILL: "KILL", syscall.SIGQUIT: "QUIT", syscall.SIGTERM: "TERM"}
 
 // add makes the guard end a process with the signal, one of signalNames.
@@ -98,7 +101,7 @@ func (g *guard) dismiss() {
 	}
 }
 
-// tell writes a line. It fails only when somebody has killed the guard, and then there is none.
+// tell writes a line to the guard. It ignores errors, which only mean that somebody killed the guard.
 func (g *guard) tell(line string) {
 	g.mu.Lock()
 	defer g.mu.Unlock()

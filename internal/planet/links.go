@@ -9,17 +9,17 @@ import (
 	"github.com/shortline/shortline/regions"
 )
 
-// links are the ways between regions: what one region connects to in another may go through a Proxy, so that it can be far
-// away and cut off. Within a region there is none.
+// links holds the proxies between regions. A connection to another region may go through a Proxy, which can delay or
+// cut it. Connections within a region are direct.
 type links struct {
 	delay  func(a, b regions.ID) time.Duration // one way
-	direct bool                                // there are none
+	direct bool                                // use no proxies
 
 	mu  sync.Mutex
 	all map[link]*Proxy // guarded by mu
 }
 
-// link is one way from a region to an address in another.
+// link is the route from a region to an address in another region.
 type link struct {
 	from, to regions.ID
 	target   string
@@ -29,7 +29,7 @@ func newLinks(delay func(a, b regions.ID) time.Duration) *links {
 	return &links{delay: delay, all: map[link]*Proxy{}}
 }
 
-// via is the address at which a region reaches a target in another one, or in itself. It stays the same.
+// via returns the address at which region from reaches target in region to. The address never changes.
 func (l *links) via(from, to regions.ID, target string) (string, error) {
 	if from == to || l.direct {
 		return target, nil
@@ -48,7 +48,7 @@ func (l *links) via(from, to regions.ID, target string) (string, error) {
 	return p.Addr(), nil
 }
 
-// each calls do with every link that touches a and, unless that is "", b.
+// each calls do for every link between a and b. If b is "", it does so for every link of a.
 func (l *links) each(a, b regions.ID, do func(*Proxy)) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -10,7 +10,7 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-// Rows returns what a query as the superuser gives, as text; NULL is "".
+// Rows runs a query as the superuser and returns the rows as text. NULL is "".
 func (p *Postgres) Rows(ctx context.Context, database, sql string) ([][]string, error) {
 	conn, err := p.Connect(ctx, Superuser, database)
 	if err != nil {
@@ -38,8 +38,7 @@ func textRows(ctx context.Context, conn *pgx.Conn, sql string) ([][]string, erro
 	return rows, nil
 }
 
-// Hold begins a transaction as the superuser, runs SQL in it and leaves it open until release is called, which rolls it
-// back. It ends with ctx, too.
+// Hold runs SQL as the superuser in a transaction that stays open. Calling release or ending ctx rolls it back.
 func (p *Postgres) Hold(ctx context.Context, database, sql string) (release func(), err error) {
 	conn, err := p.Connect(ctx, Superuser, database)
 	if err != nil {
@@ -74,7 +73,7 @@ func (c *RedisCluster) Values(ctx context.Context) (map[string]string, error) {
 			switch {
 			case err == redis.Nil: // it has expired
 				continue
-			case err != nil && strings.HasPrefix(err.Error(), "MOVED "): // of a replica, or of a slot that moved
+			case err != nil && strings.HasPrefix(err.Error(), "MOVED "): // this is a replica, or the slot moved
 				continue
 			case err != nil:
 				return fmt.Errorf("read %s of %s: %w", key, n.name, err)

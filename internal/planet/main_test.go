@@ -24,7 +24,7 @@ type quiet struct{}
 
 func (quiet) Printf(context.Context, string, ...any) {}
 
-// long is the deadline of what should take a moment.
+// long is a generous timeout for things that should take a moment.
 const long = 2 * time.Minute
 
 func deadline(t *testing.T) context.Context {

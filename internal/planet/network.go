@@ -13,20 +13,21 @@ import (
 	"github.com/shortline/shortline/regions"
 )
 
-// Traffic is a kind of what goes between two regions.
+// Traffic is a kind of traffic between two regions.
 type Traffic uint8
 
-// What a Drop is about.
+// The kinds of traffic that Drop can block.
 const (
-	Everything   Traffic = iota // also what nobody thought of
+	Everything   Traffic = iota // all packets, on any port
 	DatabaseLink                // to and from PostgreSQL
 	ButDatabase                 // everything but that
 )
 
-// network is a network namespace for each region and one in the middle, which routes between them and this process. What is dropped
-// is dropped in the middle, by rules: the regions notice nothing but silence.
+// network has a network namespace for each region, and a middle one that routes between them and this process. Routing
+// rules in the middle drop packets, so the regions notice only silence.
 //
-// The namespaces have no names. Once this process and all that it started have ended they are gone, with their links and rules.
+// The namespaces have no names. They disappear, with their links and rules, once this process and all that it started
+// have ended.
 type network struct {
 	subnet string // its first three numbers, and a dot
 	link   string // to the middle; "" until it is there
@@ -39,12 +40,12 @@ type network struct {
 
 // site is where the processes of a region run.
 type site struct {
-	space *namespace // nil: with this process
+	space *namespace // nil: this process's namespace
 	host  string     // the address of all its servers
-	block string     // of addresses, which nobody else has; "" on loopback
+	block string     // its exclusive address block; "" on loopback
 }
 
-// home is where servers run that need no network of their own.
+// home is the site of servers that need no network of their own.
 var home = &site{host: loopback}
 
 var errNotSeparated = errors.New("the regions have no networks of their own: see Options.Separate")
@@ -57,20 +58,21 @@ func Separable() error {
 	}
 	n.close()
 	if err != nil {
-		return fmt.Errorf("regions cannot be separated here, which takes root on Linux and iproute2 (apt-get install "+
-			"iproute2): %w", err)
+		return fmt.Errorf("regions cannot be separated here, which takes root on Linux and iproute2 "+
+			"(apt-get install iproute2): %w", err)
 	}
 	return nil
 }
 
-// NeedSeparable is Need for tests in which regions have networks of their own. It skips them where that cannot be, always.
+// NeedSeparable is like Need, for tests that give each region its own network. If that is impossible, it always skips
+// the test and never fails it.
 func NeedSeparable(t TB) {
 	t.Helper()
 	Need(t)
 	need(t, Separable(), false, os.Stderr)
 }
 
-// newNetwork makes the networks of regions. It is to be closed also where it failed.
+// newNetwork creates the regions' networks. The caller must close the result even after an error.
 func newNetwork(ids []regions.ID) (n *network, err error) {
 	n = &network{sites: map[regions.ID]*site{}}
 	if n.middle, err = newNamespace(); err != nil {
@@ -104,7 +106,7 @@ func newNetwork(ids []regions.ID) (n *network, err error) {
 	return n, nil
 }
 
-// connect finds addresses that are free among those that are for tests of networks (RFC 2544), and leads this machine's way to them into the middle.
+// connect picks a free subnet in the range for network tests (RFC 2544), and routes it from this machine to the middle.
 func (n *network) connect() (err error) {
 	for range 20 {
 		n.subnet = fmt.Sprintf("198.%d.%d.", 18+rand.IntN(2), rand.IntN(256))
@@ -121,7 +123,8 @@ func (n *network) connect() (err error) {
 		if err != nil {
 			return err
 		}
-		if err = (*namespace)(nil).ip(fmt.Sprintf("route add %[1]s0/24 via %[1]s1", n.subnet)); err == nil { // it fails where somebody else has it
+		// Adding the route fails if the subnet is in use.
+		if err = (*namespace)(nil).ip(fmt.Sprintf("route add %[1]s0/24 via %[1]s1", n.subnet)); err == nil {
 			return nil
 		}
 		if err := n.unlink(); err != nil {
@@ -141,7 +144,7 @@ func (n *network) unlink() error {
 	return (*namespace)(nil).ip("link del " + link)
 }
 
-// site is where a region's processes run; that of everything without a network.
+// site returns where a region's processes run. Without a network, that is home.
 func (n *network) site(id regions.ID) *site {
 	if n == nil {
 		return home
@@ -149,7 +152,7 @@ func (n *network) site(id regions.ID) *site {
 	return n.sites[id]
 }
 
-// drop lets nothing through from one region to another. ports are those of PostgreSQL in the two.
+// drop blocks traffic from one region to another. ports are the two regions' PostgreSQL ports.
 func (n *network) drop(from, to regions.ID, what Traffic, ports [2]int) error {
 	way := fmt.Sprintf("from %s to %s", n.sites[from].block, n.sites[to].block)
 	links := []string{
@@ -188,7 +191,7 @@ func (n *network) heal() error {
 	return err
 }
 
-// lose drops that share of all UDP packets between regions, by chance, from now on.
+// lose randomly drops the given share of UDP packets between regions, from now on.
 func (n *network) lose(share float64) error {
 	err := n.middle.run("nft", fmt.Sprintf(`table ip planet {
 	chain lost {
@@ -202,12 +205,13 @@ func (n *network) lose(share float64) error {
 	return nil
 }
 
-// close lets go of the namespaces. The link goes at once: the kernel ends a namespace when it comes to it, minutes later on a busy machine.
+// close releases the namespaces. It removes the link at once, because a busy kernel may take minutes to destroy a
+// namespace.
 func (n *network) close() {
 	if n == nil {
 		return
 	}
-	_ = n.unlink() // it would go with the middle
+	_ = n.unlink() // on failure, the link disappears with the middle
 	for _, s := range n.sites {
 		s.space.close()
 	}
@@ -223,7 +227,8 @@ func (n *namespace) close() {
 	}
 }
 
-// ip runs commands of the program ip, one a line, in the namespace. Files of others are /proc/self/fd/3 and so on.
+// ip runs commands of the program ip in the namespace, one per line. They can refer to the other namespaces as
+// /proc/self/fd/3 and so on.
 func (n *namespace) ip(commands string, others ...*namespace) error {
 	return n.run("ip", commands+"\n", []string{"-batch", "-"}, others...)
 }

@@ -8,12 +8,12 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// newNamespace makes a network namespace in which nothing is up but loopback. It stays while somebody has it open or runs in it.
+// newNamespace creates a network namespace with only loopback up. It exists while a process has it open or runs in it.
 func newNamespace() (*namespace, error) {
 	n := new(namespace)
 	done := make(chan error)
 	go func() {
-		runtime.LockOSThread() // for good: the thread ends with the goroutine, so that nobody else gets it
+		runtime.LockOSThread() // never unlocked, so the thread ends with the goroutine and is not reused
 		err := os.NewSyscallError("unshare", unix.Unshare(unix.CLONE_NEWNET))
 		if err == nil {
 			n.file, err = os.Open(fmt.Sprintf("/proc/self/task/%d/ns/net", unix.Gettid()))
@@ -26,7 +26,8 @@ func newNamespace() (*namespace, error) {
 	return n, n.ip("link set dev lo up")
 }
 
-// enter brings the calling goroutine's thread into the namespace. The goroutine must be locked to it and never unlock it.
+// enter brings the calling goroutine's thread into the namespace. The goroutine must be locked to it and never unlock
+// it.
 func (n *namespace) enter() error {
 	return os.NewSyscallError("setns", unix.Setns(int(n.file.Fd()), unix.CLONE_NEWNET))
 }
@@ -38,7 +39,7 @@ func (n *namespace) inside(do func() error) error {
 	}
 	done := make(chan error)
 	go func() {
-		runtime.LockOSThread() // for good, as above
+		runtime.LockOSThread() // never unlocked, as above
 		err := n.enter()
 		if err == nil {
 			err = do()

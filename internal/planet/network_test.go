@@ -12,7 +12,7 @@ import (
 	"github.com/shortline/shortline/regions"
 )
 
-// echo answers in a region, over TCP and UDP, with what it is told.
+// echo runs a TCP and UDP echo server in a region.
 func echo(t *testing.T, s *site) (port int) {
 	t.Helper()
 	var l net.Listener
@@ -55,8 +55,8 @@ func echo(t *testing.T, s *site) (port int) {
 	return port
 }
 
-// hears tells whether somebody at a site (nil: this process) hears an answer. Silence may also be what the machine's load makes of one, so that
-// it is waited for longer where none is wanted.
+// hears reports whether a client at a site (nil: this process) gets an answer. A busy machine can delay answers, so
+// hears waits longer if it expects one.
 func hears(t *testing.T, network string, from, to *site, port int, want bool) bool {
 	t.Helper()
 	patience := 300 * time.Millisecond
@@ -84,7 +84,7 @@ func hears(t *testing.T, network string, from, to *site, port int, want bool) bo
 	return err == nil && bytes.Equal(buf[:n], []byte("hello"))
 }
 
-// What goes between regions can be dropped by direction and by port, TCP and UDP alike, and nothing is left of it.
+// TCP and UDP traffic between regions can be dropped by direction and by port. The network leaves nothing behind.
 func TestNetwork(t *testing.T) {
 	NeedSeparable(t)
 	ids := []regions.ID{"a", "b", "c"}

@@ -23,7 +23,7 @@ type Node struct {
 	admin   *reservation
 	cluster *reservation
 	gossip  *reservation
-	control *reservation // nil where the node is no voter
+	control *reservation // nil if the node is not a voter
 }
 
 // nodeStop is how long a node may take to end before it is killed: it lets requests finish for 3 s.
@@ -36,7 +36,7 @@ func (p *Planet) newNode(r *Region, number int) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := os.MkdirAll(filepath.Dir(n.dir), 0o755); err != nil { // the servers' account goes through it
+	if err := os.MkdirAll(filepath.Dir(n.dir), 0o755); err != nil { // the servers' user must be able to enter it
 		return nil, err
 	}
 	if err := os.MkdirAll(n.dir, 0o700); err != nil {
@@ -46,21 +46,21 @@ func (p *Planet) newNode(r *Region, number int) (*Node, error) {
 	if number == 1 {
 		n.control = ports[4]
 	}
-	// All nodes take up one key; the first to start stores it.
+	// All nodes get the same key. The first to start stores it.
 	return n, os.WriteFile(filepath.Join(n.dir, "admin.key"), []byte(p.key+"\n"), 0o600)
 }
 
-// Name is the node's: its region and its number.
+// Name returns the node's name: its region and its number.
 func (n *Node) Name() string { return n.name }
 
-// API and Admin are the base URLs of the node's two ports. They stay the same over a restart.
+// API is the base URL of the public port. Like Admin, it stays the same across restarts.
 func (n *Node) API() string { return "http://" + n.api.addr() }
 
 // Admin is the base URL of the admin port.
 func (n *Node) Admin() string { return "http://" + n.admin.addr() }
 
-// Internal are the addresses at which the node listens for others of the deployment, by the flag: cluster-listen, gossip-listen and, for a
-// voter, control-listen.
+// Internal returns the addresses at which the node listens for its peers. The keys are the flags: cluster-listen,
+// gossip-listen and, for a voter, control-listen.
 func (n *Node) Internal() map[string]string {
 	all := map[string]string{"cluster-listen": n.cluster.addr(), "gossip-listen": n.gossip.addr()}
 	if n.control != nil {
@@ -80,7 +80,7 @@ func (n *Node) serve() (*exec.Cmd, error) {
 	return cmd, nil
 }
 
-// nodeSettings are how a node is told what to do: secrets in the environment, where other users cannot read them.
+// nodeSettings are a node's flags and environment. Secrets go into the environment, which other users cannot read.
 type nodeSettings struct{ args, env []string }
 
 // nodeSettings is the one place that knows the flags of `shortline serve`.
@@ -91,8 +91,8 @@ func (p *Planet) nodeSettings(n *Node) (nodeSettings, error) {
 	home, db := p.Region(p.first()), n.region.Postgres
 	s := nodeSettings{
 		args: []string{"serve", "--region", string(n.region.ID), "--data", n.dir, "--node-name", n.name,
-			"--listen", n.api.addr(), "--admin-listen", n.admin.addr(), "--cluster-listen", n.cluster.addr(),
-			"--gossip-listen", n.gossip.addr(),
+			"--listen", n.api.addr(), "--admin-listen", n.admin.addr(),
+			"--cluster-listen", n.cluster.addr(), "--gossip-listen", n.gossip.addr(),
 			"--region-point", fmt.Sprintf("%g,%g", n.region.At.Lat, n.region.At.Lng),
 			"--redis", strings.Join(n.region.Redis.Addrs(), ","), "--shutdown-timeout", "3s"},
 		env: []string{"SHORTLINE_POSTGRES=" + db.DSN("shortline_writer", database),
@@ -111,7 +111,7 @@ func (p *Planet) nodeSettings(n *Node) (nodeSettings, error) {
 	if err := p.manyRegions(n, &s); err != nil {
 		return nodeSettings{}, err
 	}
-	if p.network != nil { // callers do not come from loopback, which no limit counts
+	if p.network != nil { // only loopback is exempt from these limits, and callers come from elsewhere
 		s.args = append(s.args, "--rate-limit-address", "-1", "--max-connections-per-address", "-1")
 	}
 	s.args = append(append(s.args, p.o.NodeArgs...), p.o.RegionArgs[n.region.ID]...)
@@ -121,7 +121,7 @@ func (p *Planet) nodeSettings(n *Node) (nodeSettings, error) {
 	return s, nil
 }
 
-// manyRegions adds how a node takes part in what several regions agree on, with the addresses at which its region reaches the others.
+// manyRegions adds the control plane's settings, with the addresses at which the node's region reaches the others.
 func (p *Planet) manyRegions(n *Node, s *nodeSettings) error {
 	all := p.Regions()
 	if len(all) == 1 {
@@ -178,7 +178,7 @@ func (p *Planet) manyRegions(n *Node, s *nodeSettings) error {
 	return nil
 }
 
-// witnessSettings are those of a voter without data.
+// witnessSettings returns the settings of a voter without data.
 func (p *Planet) witnessSettings(n *Node) (nodeSettings, error) {
 	s := nodeSettings{args: []string{"serve", "--witness", "--region", string(witnessID), "--data", n.dir,
 		"--node-name", n.name, "--admin-listen", n.admin.addr()}}
@@ -190,7 +190,7 @@ func (p *Planet) witnessSettings(n *Node) (nodeSettings, error) {
 	return s, p.manyRegions(n, &s)
 }
 
-// command is a command line of the program, with what all processes have in their environment.
+// command returns a shortline command with the environment that all processes share.
 func (p *Planet) command(args []string, env ...string) *exec.Cmd {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -200,8 +200,8 @@ func (p *Planet) command(args []string, env ...string) *exec.Cmd {
 	return cmd
 }
 
-// Change makes nodes and agents that are started from now on run another program ("": the same), with more in the environment and another
-// cluster key ("": the same), which may be several with commas.
+// Change sets the program, the cluster key and extra environment for nodes and agents that start from now on. An empty
+// program or clusterKey keeps the current one. clusterKey may list several keys, separated by commas.
 func (p *Planet) Change(program, clusterKey string, env ...string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -209,7 +209,7 @@ func (p *Planet) Change(program, clusterKey string, env ...string) {
 	p.o.Env = append(slices.Clone(p.o.Env), env...)
 }
 
-// cleanEnv is the environment without settings of Shortline: the caller's own are none of a node's business.
+// cleanEnv returns the environment without Shortline's settings, so that the caller's settings do not affect nodes.
 func cleanEnv() []string {
 	return slices.DeleteFunc(os.Environ(), func(v string) bool {
 		return strings.HasPrefix(v, "SHORTLINE_") || strings.HasPrefix(v, "PG") ||

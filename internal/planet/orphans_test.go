@@ -75,7 +75,7 @@ func parent(what string) int {
 	select {}
 }
 
-// alive tells whether a process is there and has not ended.
+// alive returns the pids whose processes have not ended.
 func alive(t *testing.T, pids []int) (left []int) {
 	t.Helper()
 	all, err := processes()
@@ -90,7 +90,7 @@ func alive(t *testing.T, pids []int) (left []int) {
 	return left
 }
 
-// Whatever becomes of the process that started them, no server and no folder stays behind.
+// No server or folder stays behind, however the process that started them ends.
 func TestOrphans(t *testing.T) {
 	t.Parallel()
 	Need(t)

@@ -12,12 +12,12 @@ const (
 	longestLine = 64 << 10 // a longer one is cut in pieces
 )
 
-// output takes what a server prints: it hands whole lines on, each with the server's name before it, and remembers the
-// last ones for errors. A writer that blocks, blocks the server; errors of the writer are ignored.
+// output receives what a server prints. It forwards whole lines, prefixed with the server's name, and keeps the last
+// ones for error messages. If the writer blocks, the server blocks. Write errors are ignored.
 type output struct {
 	prefix string
 	to     io.Writer
-	each   func(line string) (show bool) // is told every line, and whether it goes on (nil: all do)
+	each   func(line string) (show bool) // sees every line and decides whether to forward it (nil: forward all)
 
 	mu   sync.Mutex
 	part []byte   // guarded by mu: a line that has not ended
@@ -35,7 +35,7 @@ func (o *output) Write(p []byte) (int, error) {
 	for {
 		line, rest, ok := bytes.Cut(o.part, []byte("\n"))
 		if !ok && len(o.part) < longestLine {
-			o.part = bytes.Clone(o.part) // lets go of the lines before
+			o.part = bytes.Clone(o.part) // frees the earlier lines
 			return len(p), nil
 		}
 		o.part = rest
@@ -57,7 +57,7 @@ func (o *output) forget() {
 	o.kept, o.part = nil, nil
 }
 
-// tail is last with fewer lines.
+// tail is like last, with at most n lines.
 func (o *output) tail(n int) string {
 	lines := strings.Split(o.last(), "\n")
 	if len(lines) <= n+1 {
@@ -66,7 +66,7 @@ func (o *output) tail(n int) string {
 	return "\n" + strings.Join(lines[len(lines)-n:], "\n")
 }
 
-// last is the end of an error: the lines remembered, each on its own line, or "".
+// last returns the kept lines for the end of an error message, each on its own line. It returns "" if there are none.
 func (o *output) last() string {
 	o.mu.Lock()
 	defer o.mu.Unlock()

@@ -6,7 +6,7 @@ import (
 	"io"
 )
 
-// painter gives each part's prefix a colour of its own, for terminals. It is written to a line at a time.
+// painter colours each part's prefix, for terminals. Each Write must be one line.
 type painter struct{ w io.Writer }
 
 // Write is part of io.Writer.
@@ -21,7 +21,8 @@ func (p *painter) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-// colourOf is one of the twelve colours that can be read on dark and light alike; the same name has always the same.
+// colourOf picks one of twelve colours that are readable on dark and light backgrounds. A name always gets the same
+// one.
 func colourOf(name string) int {
 	sum := 0
 	for _, c := range []byte(name) {

@@ -8,7 +8,7 @@ import (
 	"github.com/shortline/shortline/regions"
 )
 
-// DefaultRegions are the regions of a planet for which none are named; the first takes writes.
+// DefaultRegions returns the regions that a planet has by default. The first takes writes.
 func DefaultRegions() []regions.ID { return []regions.ID{"us-east", "eu-west", "ap-southeast"} }
 
 // place is where a region with that name usually is.
@@ -17,7 +17,7 @@ type place struct {
 	at geo.Point
 }
 
-// places are known by name. A region with another name gets one of them that is free, the last first.
+// places returns the known regions. A region with another name gets a free place, starting from the last.
 func places() []place {
 	return []place{
 		{"us-east", geo.Point{Lat: 39.0438, Lng: -77.4874}},      // Ashburn
@@ -58,8 +58,8 @@ func locate(ids []regions.ID) map[regions.ID]geo.Point {
 	return at
 }
 
-// roundTrip is how long a packet takes there and back: as measured between the three regions of the default, and at about
-// their pace elsewhere.
+// roundTrip returns the round-trip time between two places. It uses measured times for the three default regions, and a
+// similar speed for the others.
 func roundTrip(a, b place) time.Duration {
 	if a.id > b.id {
 		a, b = b, a

@@ -1,11 +1,15 @@
-// Package planet starts real PostgreSQL and Redis servers on this machine, proxies that put an ocean between them, and from
-// these whole regions with their nodes (Start), for tests and for `shortline planet`.
+// Package planet runs whole regions with their nodes on this machine (see Start), for tests and for `shortline planet`.
+// It starts real PostgreSQL and Redis servers, and proxies that add the latency between regions.
 //
-// It promises that whatever it started ends with the process that started it, also when that process is killed, and that
-// the folders it made go too unless they are to be kept. Servers listen on loopback only (with Options.Separate each region has a
-// network namespace of its own), on ports that they keep over a restart. Faults are real: Kill, Pause, Blackhole and Drop do to a server,
-// a connection or a network what a crash, a frozen machine and a cut cable do. It knows how to run servers and which flags a node wants, not what Shortline keeps in them: grants come from
-// the caller, and everything else goes through the nodes' own API.
+// It promises:
+//   - Everything that it starts ends with the calling process, even if that process is killed. Its folders are removed
+//     too, unless they are to be kept.
+//   - Servers listen only on loopback, or in their region's network namespace with Options.Separate. They keep their
+//     ports across restarts.
+//   - Faults are real. Kill acts like a crash, Pause like a frozen machine, and Blackhole and Drop like a cut cable.
+//
+// It knows how to run servers and which flags a node needs, but not what Shortline stores in them. Grants come from the
+// caller, and everything else goes through the nodes' API.
 package planet
 
 import (
@@ -26,8 +30,8 @@ const minRedis = 7
 
 const defaultTimeout = time.Minute
 
-// Available returns nil if this machine can run what the package starts; else it says in one line what is missing and how
-// to get it.
+// Available returns nil if this machine can run the servers. Otherwise the error says in one line what is missing and
+// how to get it.
 func Available() error {
 	_, postgres := launch.FindPostgres("")
 	_, redis := findRedis()
@@ -37,7 +41,7 @@ func Available() error {
 	return cmp.Or(postgres, redis)
 }
 
-// TB is what Need asks of a test; *testing.T and *testing.B have it.
+// TB is the part of *testing.T and *testing.B that Need uses.
 type TB interface {
 	Helper()
 	Name() string
@@ -45,15 +49,15 @@ type TB interface {
 	Fatal(args ...any)
 }
 
-// Need skips the test, with a line on stderr, where a server is missing. With SHORTLINE_REQUIRE_SERVERS=1, as in CI, it
+// Need skips the test, with a line on stderr, if a server is missing. With SHORTLINE_REQUIRE_SERVERS=1, as in CI, it
 // fails the test instead.
 func Need(t TB) {
 	t.Helper()
 	need(t, Available(), os.Getenv("SHORTLINE_REQUIRE_SERVERS") == "1", os.Stderr)
 }
 
-// NextPostgres is the folder of a newer major version of PostgreSQL than the one that tests find. It skips the test
-// where SHORTLINE_TEST_NEXT_POSTGRES names none.
+// NextPostgres returns the folder of a newer major version of PostgreSQL than the one that tests find. It skips the
+// test if SHORTLINE_TEST_NEXT_POSTGRES is not set.
 func NextPostgres(t TB) string {
 	t.Helper()
 	bin := os.Getenv("SHORTLINE_TEST_NEXT_POSTGRES")
@@ -97,7 +101,7 @@ func findRedis() (string, error) {
 	return path, nil
 }
 
-// within is ctx until something has to be ready.
+// within adds a startup timeout to ctx.
 func within(ctx context.Context, limit time.Duration) (context.Context, context.CancelFunc) {
 	return context.WithTimeoutCause(ctx, limit, fmt.Errorf("not ready after %v", limit))
 }
@@ -124,7 +128,7 @@ func makeFolder(dir string) (string, error) {
 	return dir, nil
 }
 
-// await polls until ready returns nil, ctx ends, or gone is closed; then the error has the last reason.
+// await polls until ready returns nil. If ctx ends or gone is closed first, the error includes the last one from ready.
 func await(ctx context.Context, gone <-chan struct{}, ready func(ctx context.Context) error) error {
 	for {
 		err := ready(ctx)

@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// fakeTB notes what became of a test.
+// fakeTB records whether a test was skipped or failed.
 type fakeTB struct{ skipped, failed bool }
 
 func (f *fakeTB) Helper()      {}

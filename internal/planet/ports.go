@@ -12,21 +12,21 @@ import (
 	"time"
 )
 
-// Servers get ports below those that kernels hand out to outgoing connections, or a client that keeps dialing a server
-// that is down could take its port.
+// Servers get ports below the ephemeral range. Otherwise a client that keeps dialing a stopped server could take its
+// port.
 const firstPort, lastPort = 14000, 32000
 
 const loopback = "127.0.0.1"
 
-// given are the ports that this process has taken for free. Servers start side by side: if two were told the same port, the one that
-// did not get it could take the other for itself before it has ended.
+// given holds the ports that this process has handed out. Servers start in parallel. If two got the same port, the
+// loser's readiness check could reach the winner before the loser exits.
 var given = struct {
 	sync.Mutex
 	ports map[int]bool // guarded by Mutex
 }{ports: map[int]bool{}}
 
-// freePorts returns n ports of loopback on which nobody listens at the moment, none of them twice for as long as there are enough. Somebody
-// of another process may listen before the caller does, so callers try again with others.
+// freePorts returns n loopback ports that are free now. It repeats no port while enough remain. Another process may
+// take a port before the caller does, so callers retry with other ports.
 func freePorts(n int) ([]int, error) {
 	given.Lock()
 	defer given.Unlock()
@@ -68,17 +68,17 @@ func address(port int) string { return home.address(port) }
 
 func (s *site) address(port int) string { return net.JoinHostPort(s.host, strconv.Itoa(port)) }
 
-// reservation keeps a port for servers of ours while none of them listens: it is bound, so freePorts of no process returns
-// it, but not listened on, so that a server that sets SO_REUSEADDR, as all do, can take it. Where the system does not allow
-// that (only Linux does), it keeps nothing.
+// reservation holds a port while our server is not listening on it. The port is bound, so freePorts skips it in every
+// process. It is not listened on, so a server with SO_REUSEADDR can take it, and all our servers set that. Only Linux
+// allows this. Elsewhere a reservation holds nothing.
 type reservation struct {
 	site *site
 	port int
 	fd   int // -1: nothing is kept
 }
 
-// reserve returns n reservations for servers at a site, which the caller releases: of the wanted ports, where nobody listens there.
-// Elsewhere than on loopback the ports are kept all the same: so no two servers of a machine have the same.
+// reserve returns n reservations for servers at a site. The caller releases them. It prefers the wanted ports if nobody
+// listens on them. It reserves on loopback even for other sites, so that no two servers on a machine share a port.
 func reserve(s *site, n int, wanted ...int) ([]*reservation, error) {
 	ports, err := freePorts(n)
 	if err != nil {
@@ -94,7 +94,8 @@ func reserve(s *site, n int, wanted ...int) ([]*reservation, error) {
 	return all, nil
 }
 
-// listens tells whether somebody takes connections at a port of loopback. isFree would say no for a minute after the last one.
+// listens reports whether a loopback port accepts connections. isFree cannot tell, because it stays false for a minute
+// after the last connection.
 func listens(port int) bool {
 	conn, err := net.DialTimeout("tcp", address(port), time.Second)
 	if err == nil {

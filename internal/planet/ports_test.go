@@ -5,14 +5,14 @@ import (
 	"testing"
 )
 
-// Servers that are started side by side are never told the same port.
+// Servers that start in parallel never get the same port.
 func TestFreePortsAreGivenOnce(t *testing.T) {
 	var mu sync.Mutex
 	seen := map[int]bool{}
 	var all sync.WaitGroup
 	for range 50 {
 		all.Go(func() {
-			ports, err := freePorts(40) // 2,000 of 18,000: by chance some hundred would come twice
+			ports, err := freePorts(40) // 2,000 of 18,000: random picks would repeat about a hundred
 			if err != nil {
 				t.Error(err)
 			}

@@ -33,31 +33,32 @@ const (
 
 // PostgresConfig sets up a Postgres. The zero value works.
 type PostgresConfig struct {
-	// Name stands before each line of output and in the list of processes (postgres; a standby's is its own).
+	// Name prefixes each line of output and appears in the process list. The default is "postgres". A standby uses its
+	// own name.
 	Name string
 	// Dir is made by StartPostgres, or must be empty, and is removed by Stop ("": a temporary folder).
 	Dir string
-	// NoFsync makes commits quick that need not survive a crash of the machine.
+	// NoFsync speeds up commits. They may then be lost if the machine crashes.
 	NoFsync bool
-	// Settings go to postgresql.conf and win over those that the package chooses. ALTER SYSTEM wins over both. Port,
-	// addresses and sockets cannot be set.
+	// Settings go to postgresql.conf and override the package's defaults. ALTER SYSTEM overrides both. Port, addresses
+	// and sockets cannot be set.
 	Settings map[string]string
-	// Roles are made at creation, with LOGIN, the Postgres' password, and nothing else. A standby has its primary's.
+	// Roles are created with LOGIN and Password, and no other rights. A standby has its primary's roles.
 	Roles []string
-	// Init is called once at creation, connected as the superuser to the database postgres. A standby's is not called.
+	// Init is called once at creation, connected as the superuser to the database postgres. Standbys do not call it.
 	Init func(ctx context.Context, conn *pgx.Conn) error
-	// Password is that of all roles over TCP ("": a random one). A standby has its primary's.
+	// Password is the TCP password of all roles ("": a random one). A standby has its primary's password.
 	Password string
-	// Output gets every line that the server prints, prefixed, one Write a line (nil: nobody). It must bear calls from
-	// several goroutines if several servers have it.
+	// Output gets every line that the server prints, prefixed, in one Write per line. Nil discards them. It must be
+	// safe for concurrent use if several servers share it.
 	Output io.Writer
-	// Timeout bounds a start, however long the context has (1 minute).
+	// Timeout bounds a start, even if the context allows longer. The default is 1 minute.
 	Timeout time.Duration
 }
 
-// Postgres is a PostgreSQL server on loopback. Its methods may be called from several goroutines.
+// Postgres is a PostgreSQL server on loopback. It is safe for concurrent use.
 //
-// After StopFast or Kill it can be started again with Restart; Stop is the end.
+// Restart starts it again after StopFast or Kill. Stop is final.
 type Postgres struct {
 	server
 	cfg      PostgresConfig
@@ -92,9 +93,9 @@ func StartPostgres(ctx context.Context, cfg PostgresConfig) (_ *Postgres, err er
 	return p, nil
 }
 
-// Standby makes a streaming standby of p under a name that becomes its application_name, with a replication slot
-// SlotName(name) that is made on p if it is not there. It returns when the standby takes queries, which may be before it
-// streams: see WaitStreaming. Several may be made at once. The slot outlives the standby.
+// Standby creates a streaming standby of p, with name as its application_name. It creates the replication slot
+// SlotName(name) on p if needed, and the slot outlives the standby. It returns when the standby accepts queries, which
+// may be before it streams (see WaitStreaming). Several standbys may be created at once.
 func (p *Postgres) Standby(ctx context.Context, name string, cfg PostgresConfig) (_ *Postgres, err error) {
 	cfg.Name = name
 	s, err := newPostgres(cfg, p.password)
@@ -147,7 +148,8 @@ func newPostgres(cfg PostgresConfig, password string) (_ *Postgres, err error) {
 	return p, nil
 }
 
-// makeSocketFolder makes a folder whose path is short enough for a socket in it: the limit is 103 bytes on some systems.
+// makeSocketFolder makes a folder whose path is short enough for a socket in it: the limit is 103 bytes on some
+// systems.
 func makeSocketFolder() (string, error) {
 	base := os.TempDir()
 	if len(base) > 70 {
@@ -164,8 +166,8 @@ func (p *Postgres) first(ctx context.Context) error {
 	})
 }
 
-// start starts the server on its port and returns when it takes SQL. What identifies it stands on the command line, not in
-// a file, so that base backups and rewinds cannot bring another server's.
+// start starts the server on its port and returns when it accepts SQL. The settings that identify it go on the command
+// line, so that base backups and rewinds cannot replace them with another server's.
 func (p *Postgres) start(ctx context.Context) error {
 	cmd := p.tools.Command("postgres", "-D", p.Data(),
 		"-c", "port="+strconv.Itoa(p.port),
@@ -183,8 +185,8 @@ func (p *Postgres) start(ctx context.Context) error {
 	return nil
 }
 
-// accepts asks over SQL, once the server's lock file says that this is worth while: each attempt before that would leave a
-// line in the server's log.
+// accepts probes the server with SQL, but only once its lock file says that it is ready. Each earlier attempt would add
+// a line to the server's log.
 func (p *Postgres) accepts(ctx context.Context, pid int) error {
 	lock, err := launch.LockFile(p.Data())
 	if err != nil {
@@ -196,7 +198,7 @@ func (p *Postgres) accepts(ctx context.Context, pid int) error {
 	return p.Probe(ctx)
 }
 
-// Probe returns nil if the server answers a query on a fresh connection within a second or the end of ctx.
+// Probe returns nil if the server answers a query on a fresh connection within a second, and before ctx ends.
 func (p *Postgres) Probe(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
@@ -209,7 +211,7 @@ func (p *Postgres) Addr() string { return address(p.port) }
 // Data is the server's data folder.
 func (p *Postgres) Data() string { return filepath.Join(p.dir, "data") }
 
-// Password is that of every role over TCP.
+// Password returns the TCP password of all roles.
 func (p *Postgres) Password() string { return p.password }
 
 // DSN is how to connect as a role to a database: through the unix socket for the superuser, else over TCP.
@@ -227,7 +229,8 @@ func dsn(addr, role, password, database string) string {
 	return u.String()
 }
 
-// Conninfo is the primary_conninfo of a standby called name that follows p at its own address, or at via if that is set.
+// Conninfo is the primary_conninfo of a standby called name that follows p at its own address, or at via if that is
+// set.
 func (p *Postgres) Conninfo(name, via string) (string, error) {
 	host, port, err := net.SplitHostPort(cmp.Or(via, p.Addr()))
 	if err != nil {
@@ -265,7 +268,7 @@ func hangUp(conn *pgx.Conn) {
 	_ = conn.Close(ctx)
 }
 
-// CreateSlot makes the physical replication slot of a standby, reserved from now on, if it is not there.
+// CreateSlot creates a standby's physical replication slot if it does not exist. The slot reserves WAL at once.
 func (p *Postgres) CreateSlot(ctx context.Context, name string) error {
 	err := p.Exec(ctx, Superuser, `SELECT pg_create_physical_replication_slot($1, true)
 		WHERE NOT EXISTS (SELECT FROM pg_replication_slots WHERE slot_name = $1)`, SlotName(name))
@@ -275,7 +278,7 @@ func (p *Postgres) CreateSlot(ctx context.Context, name string) error {
 	return nil
 }
 
-// SlotName is the name of a standby's slot: its own, with underscores for dashes, which slots must not have.
+// SlotName returns the slot name for a standby. It replaces dashes, which slots do not allow, with underscores.
 func SlotName(name string) string { return strings.ReplaceAll(name, "-", "_") }
 
 // WaitStreaming blocks until standbys of these names stream from p, or ctx ends.
@@ -316,15 +319,15 @@ func (p *Postgres) Restart(ctx context.Context) error {
 // StopFast shuts the server down: transactions are rolled back, standbys get all WAL, a checkpoint is written.
 func (p *Postgres) StopFast() error { return p.end(syscall.SIGINT, 30*time.Second) }
 
-// Kill ends the server and all its processes with SIGKILL, as a crash of its machine would, and waits until they are gone.
-// It does nothing to a server that does not run.
+// Kill ends the server and all its processes with SIGKILL, as a crash of its machine would, and waits until they are
+// gone. It does nothing to a server that does not run.
 func (p *Postgres) Kill() {
 	ran := p.Running()
 	p.server.Kill()
 	if !ran {
 		return
 	}
-	// System V shared memory outlives its processes; there is little of it, but the number of segments is limited.
+	// System V shared memory outlives its processes. The segment is small, but the number of segments is limited.
 	if lock, err := launch.LockFile(p.Data()); err == nil && len(lock) > 6 {
 		if ids := strings.Fields(lock[6]); len(ids) == 2 {
 			_ = exec.Command("ipcrm", "-m", ids[1]).Run()

@@ -29,7 +29,8 @@ host    all              all           127.0.0.1/32   scram-sha-256
 
 // initdb makes the data folder of a primary.
 func (p *Postgres) initdb(ctx context.Context) error {
-	// The files are synced by the first checkpoint that touches them, or never: nothing in them is older than this process.
+	// The files need no sync now, since they hold nothing older than this process. The first checkpoint that touches a
+	// file syncs it.
 	cmd := p.tools.Command("initdb", "-D", p.Data(), "-U", Superuser, "--encoding=UTF8", "--locale=C",
 		"--auth-local=trust", "--auth-host=scram-sha-256", "--no-sync", "--no-instructions")
 	if err := run(ctx, cmd, p.out); err != nil {
@@ -63,7 +64,8 @@ func (p *Postgres) backup(ctx context.Context, primary *Postgres) error {
 	if err != nil {
 		return err
 	}
-	// In auto.conf, where ALTER SYSTEM can change them. What the primary had there was its own.
+	// These go into auto.conf, where ALTER SYSTEM can change them. They replace the primary's entries, which applied
+	// only to it.
 	auto := map[string]string{"primary_conninfo": conninfo, "primary_slot_name": SlotName(p.name)}
 	if err := p.writeData("postgresql.auto.conf", launch.Lines(auto)); err != nil {
 		return err
@@ -74,7 +76,7 @@ func (p *Postgres) backup(ctx context.Context, primary *Postgres) error {
 	return p.writeSettings()
 }
 
-// writeSettings writes those of a Postgres in a test or a planet: small.
+// writeSettings writes the settings of a small server, for a test or a planet.
 func (p *Postgres) writeSettings() error {
 	all := map[string]string{"shared_buffers": "32MB", "log_checkpoints": "off",
 		"wal_keep_size": "64MB", "max_slot_wal_keep_size": "512MB", "max_wal_size": "512MB"}
@@ -121,7 +123,7 @@ func (p *Postgres) populate(ctx context.Context) error {
 
 var nameForm = regexp.MustCompile(`^[a-z][a-z0-9_-]{0,50}$`)
 
-// checkName refuses names that would have to be quoted somewhere on their way through settings and slots.
+// checkName refuses names that would need quoting in settings or slot names.
 func checkName(name string) error {
 	if !nameForm.MatchString(name) {
 		return fmt.Errorf("the name %q is not of the form %s", name, nameForm)

@@ -18,7 +18,7 @@ import (
 	"github.com/shortline/shortline/internal/launch"
 )
 
-// startPostgres starts one without fsync that ends with the test.
+// startPostgres starts a server without fsync, which ends with the test.
 func startPostgres(t *testing.T, cfg PostgresConfig) *Postgres {
 	t.Helper()
 	Need(t)
@@ -122,7 +122,7 @@ func TestPostgres(t *testing.T) {
 		t.Errorf("%d rows of 5", n)
 	}
 
-	// A frozen one answers nobody, on no connection, and goes on where it was.
+	// A frozen server answers on no connection, and later resumes where it was.
 	check(t, p.Pause())
 	tree, err := p.current().tree()
 	check(t, err)
@@ -139,7 +139,7 @@ func TestPostgres(t *testing.T) {
 	}
 	short, cancel := context.WithTimeout(ctx, 50*time.Millisecond)
 	defer cancel()
-	if _, err := p.current().freeze(); err != nil { // again
+	if _, err := p.current().freeze(); err != nil { // freezing twice is allowed
 		t.Error(err)
 	}
 	if err := p.WaitStreaming(short, "nobody"); err == nil || !p.Running() {

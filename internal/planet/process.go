@@ -15,11 +15,11 @@ import (
 	"github.com/shortline/shortline/internal/launch"
 )
 
-// process is a program that runs. Its goroutine is joined by whoever waits for Exited.
+// process is a running program. Waiting for Exited joins its goroutine.
 type process struct {
 	*launch.Process
 	cmd   *exec.Cmd
-	asked atomic.Bool // it was told to end by this package
+	asked atomic.Bool // this package asked it to end
 }
 
 // spawn starts cmd in the namespace; see launch.Start.
@@ -45,11 +45,11 @@ func run(ctx context.Context, cmd *exec.Cmd, out *output) error {
 	return nil
 }
 
-// freeze stops the program and all its descendants and returns those. It goes by parents, not by process group: each
-// backend of PostgreSQL is a session of its own.
+// freeze stops the program and all its descendants, and returns their ids. It follows parent ids and not the process
+// group, because each PostgreSQL backend has its own session.
 func (p *process) freeze() ([]int, error) { return freeze(p.tree) }
 
-// freeze stops what a listing has, until nothing new comes.
+// freeze stops the listed processes, and repeats until no new ones appear.
 func freeze(list func() ([]entry, error)) ([]int, error) {
 	var stopped []int
 	for deadline := time.Now().Add(5 * time.Second); ; time.Sleep(time.Millisecond) {
@@ -64,7 +64,7 @@ func freeze(list func() ([]entry, error)) ([]int, error) {
 				continue
 			}
 			stopped = append(stopped, e.pid)
-			if e.state != 'T' { // new, or not there yet
+			if e.state != 'T' { // new, or not stopped yet
 				still = true
 				if err := syscall.Kill(e.pid, syscall.SIGSTOP); err != nil && !errors.Is(err, syscall.ESRCH) {
 					return stopped, fmt.Errorf("stop process %d: %w", e.pid, err)
@@ -80,7 +80,7 @@ func freeze(list func() ([]entry, error)) ([]int, error) {
 	}
 }
 
-// thaw lets everything go on that freeze stopped, the descendants first.
+// thaw resumes everything that freeze stopped, descendants first.
 func (p *process) thaw() error { return thaw(p.tree) }
 
 func thaw(list func() ([]entry, error)) error {
@@ -95,7 +95,7 @@ func thaw(list func() ([]entry, error)) error {
 
 // kill ends the program and all its descendants at once and waits for that.
 func (p *process) kill() {
-	all, _ := p.freeze() // what it could not stop is killed all the same
+	all, _ := p.freeze() // processes that did not stop are killed anyway
 	for _, pid := range all {
 		_ = syscall.Kill(pid, syscall.SIGKILL)
 	}
@@ -158,7 +158,8 @@ func (s *server) current() *process {
 	return s.proc
 }
 
-// onPorts has a server started for the first time, on kept, which are n ports that are free. Somebody may take one before the server does.
+// onPorts reserves n free ports in s.kept and calls start, for a server's first start. It retries if another process
+// takes a port first.
 func (s *server) onPorts(at *site, n int, start func() error) (err error) {
 	for try := 1; ; try++ {
 		if s.kept, err = reserve(at, n); err != nil {
@@ -198,7 +199,8 @@ func (s *server) launch(cmd *exec.Cmd) (*process, error) {
 	return p, nil
 }
 
-// end asks the server to stop, kills it if it has not within limit, and waits until it is gone. A paused one is resumed.
+// end asks the server to stop, kills it if it has not within limit, and waits until it is gone. A paused one is
+// resumed.
 func (s *server) end(signal syscall.Signal, limit time.Duration) error {
 	p := s.current()
 	if p == nil {
@@ -211,7 +213,7 @@ func (s *server) end(signal syscall.Signal, limit time.Duration) error {
 		select {
 		case <-p.Exited:
 		case <-time.After(limit):
-			_ = p.cmd.Process.Signal(syscall.SIGQUIT) // one in Go says what it is waiting for
+			_ = p.cmd.Process.Signal(syscall.SIGQUIT) // a Go program prints what it is waiting for
 			select {
 			case <-p.Exited:
 			case <-time.After(2 * time.Second):
@@ -225,8 +227,8 @@ func (s *server) end(signal syscall.Signal, limit time.Duration) error {
 	return nil
 }
 
-// Kill ends the server and all its processes with SIGKILL, as a crash of its machine would, and waits until they are gone.
-// It does nothing to a server that does not run.
+// Kill ends the server and all its processes with SIGKILL, as a crash of its machine would, and waits until they are
+// gone. It does nothing to a server that does not run.
 func (s *server) Kill() {
 	if p := s.current(); p != nil {
 		p.asked.Store(true)
@@ -235,7 +237,7 @@ func (s *server) Kill() {
 	}
 }
 
-// Pause freezes all processes of the server with SIGSTOP. The kernel still takes connections for it, which nobody answers.
+// Pause freezes all processes of the server with SIGSTOP. The kernel still accepts connections, but they get no answer.
 func (s *server) Pause() error {
 	p := s.current()
 	if p == nil || !p.Running() {
@@ -273,7 +275,7 @@ func (s *server) PID() int {
 	return 0
 }
 
-// Exited returns a channel that is closed when the server has ended, whatever ended it. After a restart it is another one.
+// Exited returns a channel that is closed when the server ends, for any reason. Each restart has a new channel.
 func (s *server) Exited() <-chan struct{} {
 	if p := s.current(); p != nil {
 		return p.Exited

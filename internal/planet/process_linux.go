@@ -7,7 +7,7 @@ import (
 	"syscall"
 )
 
-// bind binds a port without listening on it, such that a server can still take it; -1 where it cannot be had.
+// bind binds a port without listening, so that a server can still take it. It returns the descriptor, or -1 on failure.
 func bind(port int) int {
 	fd, err := syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM|syscall.SOCK_CLOEXEC, 0)
 	if err != nil {
@@ -42,7 +42,7 @@ func processes() ([]entry, error) {
 		if err != nil {
 			continue // it has ended
 		}
-		// The program's name stands in parentheses and may hold anything.
+		// The program's name is in parentheses and may contain any character.
 		fields := strings.Fields(string(stat[strings.LastIndexByte(string(stat), ')')+1:]))
 		if len(fields) < 2 {
 			continue

@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// The parent-death signal is sent when the thread ends that forked. Servers must outlive their caller's, and every other
-// one that comes to an end while they run.
+// The kernel sends the parent-death signal when the forking thread ends. Servers must outlive their caller's thread,
+// and any other thread that ends while they run.
 func TestServersOutliveThreads(t *testing.T) {
 	t.Parallel()
 	Need(t)

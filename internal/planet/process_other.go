@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// bind would keep servers off the port, too.
+// bind does nothing here, because a bound port would block our own servers too.
 func bind(int) int { return -1 }
 
 func processes() ([]entry, error) {

@@ -18,13 +18,13 @@ import (
 type program struct {
 	server
 	planet  *Planet
-	command func() (*exec.Cmd, error) // made anew for each start
-	limit   time.Duration             // it may take so long to end before it is killed
+	command func() (*exec.Cmd, error) // called for each start
+	limit   time.Duration             // how long it may take to end before it is killed
 
 	reserved []*reservation
 
 	readyMu sync.Mutex
-	ready   chan struct{} // guarded by readyMu: closed when the process has printed its ready line; another one for each process
+	ready   chan struct{} // guarded by readyMu; closed at the ready line, and replaced for each process
 }
 
 // prepare names the program and reserves its ports, in the network of its region.
@@ -42,7 +42,7 @@ func (p *program) prepare(planet *Planet, region regions.ID, name string, ports 
 	return all, err
 }
 
-// heard looks for the ready line, and drops the hints that there are for whoever started the program by hand.
+// heard looks for the ready line. It hides the hints for people who start the program by hand.
 func (p *program) heard(line string) (show bool) {
 	if strings.HasPrefix(line, "ready ") {
 		p.readyMu.Lock()
@@ -56,7 +56,8 @@ func (p *program) heard(line string) (show bool) {
 	return line != "" && !strings.HasPrefix(line, "  ")
 }
 
-// Restart stops the program if it runs and starts it with the same addresses and folder. It returns when the program serves.
+// Restart stops the program if it runs and starts it with the same addresses and folder. It returns when the program
+// serves.
 func (p *program) Restart(ctx context.Context) error {
 	if err := p.Stop(); err != nil {
 		return err

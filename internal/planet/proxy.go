@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	// inFlight bounds the bytes on their way in one direction of a connection, but for three chunks at its ends. Over a delay of 125 ms it allows 134 MB/s.
-	// When it is reached, nothing more is read from the sender, whom TCP then slows down.
+	// inFlight bounds the bytes in transit in one direction of a connection, apart from three chunks at its ends. With
+	// a delay of 125 ms it allows 134 MB/s. At the limit the proxy stops reading, and TCP slows the sender down.
 	inFlight = 16 << 20
 	// chunkSize is the most that is read at a time.
 	chunkSize = 64 << 10
@@ -20,11 +20,11 @@ const (
 	proxyDialTimeout = 5 * time.Second
 )
 
-// Proxy puts a distance between a TCP server and its clients: every byte arrives one delay after it was sent, in order,
-// and a new connection costs a round trip before its first byte, as a handshake over the distance does. The client's
-// connect returns before that, as the kernel answers it; nothing that it reads or writes gets ahead of time.
+// Proxy adds latency between a TCP server and its clients. Every byte arrives one delay after it was sent, in order. A
+// new connection costs a round trip before its first byte, like a real handshake. The client's connect returns sooner,
+// because the kernel answers it, but no data arrives early.
 //
-// It can cut the distance in two ways; see Cut and Blackhole. Its methods may be called from several goroutines.
+// Cut and Blackhole break the link in two different ways. A Proxy is safe for concurrent use.
 type Proxy struct {
 	target string
 	ln     net.Listener
@@ -89,9 +89,8 @@ func (p *Proxy) Cut() {
 	}
 }
 
-// Blackhole lets nothing through any more, data, closes and resets alike, until Heal or Cut; connections stay open and
-// nobody is told. What was on its way is late, not lost, as TCP would send it again. New connections wait in the kernel's
-// backlog.
+// Blackhole silently blocks data, closes and resets, until Heal or Cut. Connections stay open. Data in transit is
+// delayed and not lost, since TCP would retransmit it. New connections wait in the kernel's backlog.
 func (p *Proxy) Blackhole() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -111,7 +110,7 @@ func (p *Proxy) Heal() {
 	p.unblock()
 }
 
-// unblock needs mu.
+// unblock ends a black hole. The caller holds mu.
 func (p *Proxy) unblock() {
 	select {
 	case <-p.open:
@@ -194,7 +193,7 @@ func (p *Proxy) currentDelay() time.Duration {
 	return p.delay
 }
 
-// serve brings a client that was accepted to the target.
+// serve connects an accepted client to the target.
 func (p *Proxy) serve(client net.Conn) {
 	c := &pair{client: client, done: make(chan struct{})}
 	if !p.enlist(c) {
@@ -215,7 +214,7 @@ func (p *Proxy) serve(client net.Conn) {
 	p.relay(c)
 }
 
-// enlist is false while connections are cut.
+// enlist registers a pair. It returns false while connections are cut.
 func (p *Proxy) enlist(c *pair) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -244,7 +243,7 @@ func (p *Proxy) relay(c *pair) {
 	c.close()
 }
 
-// read fills the line from the sender until that has no more, or is gone.
+// read queues the sender's data in l until the sender closes or is gone.
 func (p *Proxy) read(from net.Conn, l *line, done <-chan struct{}) {
 	buf := make([]byte, chunkSize)
 	for {
@@ -260,8 +259,8 @@ func (p *Proxy) read(from net.Conn, l *line, done <-chan struct{}) {
 	}
 }
 
-// write empties the line to the receiver. If that is gone, the other direction will tell the sender; what it still sends is
-// dropped.
+// write sends the data in l to the receiver. If the receiver is gone, write drops further data, and the other direction
+// tells the sender.
 func (p *Proxy) write(to net.Conn, l *line, c *pair) {
 	gone := false
 	for {
@@ -297,7 +296,7 @@ type pair struct {
 	closed bool     // guarded by mu
 }
 
-// connected takes the connection to the target; it is false, and closes it, if the pair was reset meanwhile.
+// connected stores the connection to the target. If the pair was reset meanwhile, it closes target and returns false.
 func (c *pair) connected(target net.Conn) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -312,7 +311,7 @@ func (c *pair) connected(target net.Conn) bool {
 // reset ends both connections with a TCP reset.
 func (c *pair) reset() { c.shut(true) }
 
-// close ends both connections in peace.
+// close ends both connections gracefully.
 func (c *pair) close() { c.shut(false) }
 
 func (c *pair) shut(reset bool) {
@@ -334,14 +333,15 @@ func (c *pair) shut(reset bool) {
 	}
 }
 
-// chunk is what was read at a time, or the end.
+// chunk is the data of one read, or the end of the stream.
 type chunk struct {
 	due  time.Time
 	data []byte
 	end  error
 }
 
-// line is a queue of chunks on their way, of at most inFlight bytes and a chunk. One goroutine pushes, one pops.
+// line is a queue of chunks in transit. It holds at most inFlight bytes plus one chunk. One goroutine pushes, and one
+// pops.
 type line struct {
 	mu     sync.Mutex
 	chunks []chunk // guarded by mu
@@ -372,7 +372,7 @@ func (l *line) push(c chunk, done <-chan struct{}) bool {
 	}
 }
 
-// chunkCost is counted for each chunk, so that single bytes cannot fill the memory either.
+// chunkCost is the overhead counted for each chunk, so that many tiny chunks cannot fill the memory.
 const chunkCost = 64
 
 // pop blocks while the line is empty. It is false if done was closed.

@@ -16,7 +16,7 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// startRelay makes a relay between two pipes, which take no time themselves. It is for use in a bubble.
+// startRelay makes a relay between two pipes, which add no delay. Use it in a synctest bubble.
 func startRelay(t *testing.T, delay time.Duration) (client, target net.Conn, p *Proxy, end func()) {
 	t.Helper()
 	client, near := net.Pipe()
@@ -41,7 +41,7 @@ func TestProxyDelaysExactly(t *testing.T) {
 		const delay = 123 * time.Millisecond
 		client, target, p, end := startRelay(t, delay)
 		defer end()
-		// One chunk each 10 ms; each arrives one delay after it was sent, also those behind it.
+		// Send a chunk every 10 ms. Each arrives one delay after it was sent, even behind other chunks.
 		began := time.Now()
 		go func() {
 			for i := range byte(20) {
@@ -58,7 +58,7 @@ func TestProxyDelaysExactly(t *testing.T) {
 				t.Errorf("byte %d came after %v", i, at)
 			}
 		}
-		// The other way too, and a shorter delay takes over in order.
+		// The same holds in the other direction. Shortening the delay keeps the order.
 		time.Sleep(time.Second)
 		began = time.Now()
 		_, _ = target.Write([]byte("a"))
@@ -72,7 +72,7 @@ func TestProxyDelaysExactly(t *testing.T) {
 	})
 }
 
-// A sender gets rid of as much as inFlight at once, so that the delay does not limit the bandwidth, and of no more.
+// A sender can write inFlight bytes at once, so that the delay does not limit the bandwidth. It cannot write more.
 func TestProxyBuffersUpToItsBound(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const delay = 100 * time.Millisecond
@@ -188,7 +188,7 @@ func TestProxyOverTCP(t *testing.T) {
 	const delay = 20 * time.Millisecond
 	p := startProxy(t, startEcho(t), delay)
 
-	// A first answer takes two round trips, the next one: never less.
+	// The first response takes at least two round trips, and the next at least one.
 	began := time.Now()
 	conn := dial(t, p.Addr())
 	check(t, echoes(conn, "first"))
@@ -254,7 +254,7 @@ func TestProxyCutAndHeal(t *testing.T) {
 	check(t, echoes(dial(t, p.Addr()), "d"))
 }
 
-// resetsNew checks that a new connection is reset, be it before the client has noticed that it stands.
+// resetsNew checks that a new connection is reset. That may happen before the client's dial returns.
 func resetsNew(t *testing.T, p *Proxy) {
 	t.Helper()
 	conn, err := net.DialTimeout("tcp", p.Addr(), long)

@@ -23,29 +23,29 @@ import (
 
 // RedisConfig sets up a RedisCluster or a single Redis. The zero value works.
 type RedisConfig struct {
-	// Name stands before each line of output, with the node's number (redis).
+	// Name prefixes each line of output, with the node's number. The default is "redis".
 	Name string
 	// Dir is made, or must be empty, and is removed by Stop ("": a temporary folder). Keep leaves it there.
 	Dir  string
 	Keep bool
-	// Masters of the cluster (3), and Replicas of each.
+	// Masters is the number of masters (default 3). Replicas is the number of replicas per master.
 	Masters, Replicas int
-	// Settings win over those that the package chooses, which keep nothing on disk.
+	// Settings override the package's defaults, which keep nothing on disk.
 	Settings map[string]string
-	// TLS makes the servers of a cluster speak TLS on a second port, see Redis.TLSAddr, and to each other; who connects there must show a
-	// certificate (nil: they do not).
+	// TLS, if set, makes a cluster's servers use TLS with each other and on a second port (see Redis.TLSAddr). Clients
+	// of that port must present a certificate.
 	TLS *RedisTLS
-	// Output gets every line that the servers print, prefixed, one Write a line (nil: nobody). It must bear calls from
-	// several goroutines if other servers have it too.
+	// Output gets every line that the servers print, prefixed, in one Write per line. Nil discards them. It must be
+	// safe for concurrent use if other servers share it.
 	Output io.Writer
-	// Timeout bounds a start, however long the context has (1 minute).
+	// Timeout bounds a start, even if the context allows longer. The default is 1 minute.
 	Timeout time.Duration
 
-	guard *guard // shared, of the caller's (nil: one of its own), who has told it about Dir
+	guard *guard // the caller's guard, which already knows Dir (nil: start a new one)
 	site  *site  // where the servers run (nil: on loopback)
 }
 
-// RedisTLS are the files of the servers' certificate, which is of loopback, of its key, and of the authority that everybody's is from.
+// RedisTLS names the files of the authority for servers and clients, the servers' loopback certificate, and its key.
 type RedisTLS struct{ CA, Cert, Key string }
 
 func (c RedisConfig) withDefaults() RedisConfig {
@@ -68,7 +68,7 @@ type Redis struct {
 	busPort int
 	tlsPort int
 	client  *redis.Client
-	alone   *redisBase // if it is in no cluster
+	alone   *redisBase // set if it is not in a cluster
 }
 
 // StartRedisSingle starts one Redis that is not in cluster mode. It returns when the server answers.
@@ -126,8 +126,8 @@ func newRedisBase(cfg RedisConfig) (*redisBase, error) {
 
 func (b *redisBase) node(name, dir string, cluster bool) *Redis {
 	r := &Redis{cfg: b.cfg, program: b.program, dir: dir, cluster: cluster}
-	r.name, r.out, r.guard, r.death, r.space = name, newOutput(name, b.cfg.Output), b.guard, syscall.SIGKILL,
-		b.cfg.site.space
+	r.name, r.out, r.guard, r.death, r.space =
+		name, newOutput(name, b.cfg.Output), b.guard, syscall.SIGKILL, b.cfg.site.space
 	return r
 }
 
@@ -182,7 +182,7 @@ func (r *Redis) args() []string {
 		"daemonize": "no",
 		"save":      "",
 		"loglevel":  "notice",
-		// A replica need not wait for others to be sent the same copy.
+		// Sync a replica at once, without waiting for others to share the transfer.
 		"repl-diskless-sync-delay": "0",
 	}
 	if r.cluster {
@@ -196,9 +196,12 @@ func (r *Redis) args() []string {
 	}
 	if s := r.cfg.TLS; s != nil {
 		maps.Copy(all, map[string]string{
-			"tls-port": strconv.Itoa(r.tlsPort), "tls-cert-file": s.Cert, "tls-key-file": s.Key,
+			"tls-port":         strconv.Itoa(r.tlsPort),
+			"tls-cert-file":    s.Cert,
+			"tls-key-file":     s.Key,
 			"tls-ca-cert-file": s.CA,
-			"tls-cluster":      "yes", "tls-replication": "yes",
+			"tls-cluster":      "yes",
+			"tls-replication":  "yes",
 		})
 	}
 	if r.cfg.site != home {
@@ -230,7 +233,7 @@ func (r *Redis) answers(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	// A password set by the caller is none of our business.
+	// NOAUTH also counts as an answer, because the caller may have set a password.
 	if text := string(reply[:n]); !strings.HasPrefix(text, "+PONG") && !strings.HasPrefix(text, "-NOAUTH") {
 		return errors.New(strings.TrimSpace(text))
 	}
@@ -264,8 +267,8 @@ func (r *Redis) letGo() error {
 	return r.shutDown()
 }
 
-// Stop ends the server and removes its folder unless it is to be kept. It may be called again. A cluster stops its servers
-// itself.
+// Stop ends the server and removes its folder unless it is to be kept. It may be called again. A cluster stops its
+// servers itself.
 func (r *Redis) Stop() error {
 	if r.alone == nil {
 		return fmt.Errorf("stop %s: it is part of a cluster", r.name)

@@ -13,15 +13,15 @@ import (
 
 const slots = 16384
 
-// RedisCluster is a Redis Cluster on loopback. Its nodes are numbered: the masters as they were at the start, then the
-// replicas, those of the first master first. Its methods may be called from several goroutines.
+// RedisCluster is a Redis Cluster on loopback. Its nodes are numbered: first the initial masters, then their replicas
+// in the same order. It is safe for concurrent use.
 type RedisCluster struct {
 	base  *redisBase
 	nodes []*Redis
 }
 
-// StartRedis starts a cluster with all slots assigned. It returns when every node says that the cluster is ok, and every
-// replica has its data.
+// StartRedis starts a cluster with all slots assigned. It returns when every node says that the cluster is ok, and
+// every replica has its data.
 func StartRedis(ctx context.Context, cfg RedisConfig) (*RedisCluster, error) {
 	cfg = cfg.withDefaults()
 	base, err := newRedisBase(cfg)
@@ -78,7 +78,7 @@ func (c *RedisCluster) join(ctx context.Context) error {
 			return fmt.Errorf("assign slots to %s: %w", n.name, err)
 		}
 	}
-	// Redis would spread the word by itself; that takes longer.
+	// Redis would introduce the nodes by gossip, but that is slower.
 	return c.each(func(n *Redis) error {
 		for _, other := range c.nodes {
 			if other == n {
@@ -186,7 +186,7 @@ func (c *RedisCluster) FlushAll(ctx context.Context) error {
 			return nil
 		}
 		err := n.client.FlushAll(ctx).Err()
-		if err != nil && strings.HasPrefix(err.Error(), "READONLY") { // a replica; its master tells it
+		if err != nil && strings.HasPrefix(err.Error(), "READONLY") { // a replica; it gets the flush from its master
 			return nil
 		}
 		return err

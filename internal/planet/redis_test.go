@@ -24,10 +24,10 @@ func startRedis(t *testing.T, cfg RedisConfig) *RedisCluster {
 	return c
 }
 
-// through asks the whole cluster, as a service does.
+// through returns a client for the whole cluster, like the one that a service uses.
 func through(t *testing.T, c *RedisCluster) *redis.ClusterClient {
 	t.Helper()
-	// After a failover the client goes on asking the node that is gone until it reloads: every minute unless told otherwise.
+	// After a failover the client keeps asking the dead node until it reloads the slots, by default every minute.
 	client := redis.NewClusterClient(&redis.ClusterOptions{
 		Addrs: c.Addrs(), DialerRetries: 1, ClusterStateReloadInterval: 500 * time.Millisecond,
 	})

@@ -88,12 +88,12 @@ func pidOf(s *server) *int {
 }
 
 const (
-	// watchEvery is how old planet.json may be, but for the primary, which nodes are asked for every askEvery.
+	// watchEvery bounds how stale planet.json is. The exception is the primary, which is polled every askEvery.
 	watchEvery = 50 * time.Millisecond
 	askEvery   = 200 * time.Millisecond
 )
 
-// follow keeps in mind which region takes writes, until ctx ends.
+// follow tracks which region takes writes, until ctx ends.
 func (p *Planet) follow(ctx context.Context) {
 	ticker := time.NewTicker(askEvery)
 	defer ticker.Stop()
@@ -130,7 +130,7 @@ func (p *Planet) askPrimary(ctx context.Context) (regions.ID, bool) {
 	return "", false
 }
 
-// watch keeps planet.json true and tells which parts end by themselves, until ctx ends.
+// watch keeps planet.json current and reports parts that exit unexpectedly, until ctx ends.
 func (p *Planet) watch(ctx context.Context) {
 	ticker := time.NewTicker(watchEvery)
 	defer ticker.Stop()
@@ -149,7 +149,7 @@ func (p *Planet) watch(ctx context.Context) {
 	}
 }
 
-// update writes planet.json if it is not true any more, whole.
+// update replaces the whole of planet.json if it is stale.
 func (p *Planet) update() error {
 	p.mu.Lock()
 	defer p.mu.Unlock()

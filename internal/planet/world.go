@@ -26,10 +26,10 @@ import (
 	"github.com/shortline/shortline/regions"
 )
 
-// database is the name of Shortline's in every Postgres.
+// database is the name of Shortline's database in every Postgres.
 const database = "shortline"
 
-// operatorRole may do everything, for whoever drives a planet from outside: its DSN stands in planet.json.
+// operatorRole has all rights. It is for programs that drive a planet from outside, and its DSN is in planet.json.
 const operatorRole = "operator"
 
 // Options set up a Planet. Only Program and Grants are required.
@@ -39,37 +39,39 @@ type Options struct {
 	Env     []string
 	// Grants is the SQL that makes the roles shortline_owner, shortline_writer and shortline_reader.
 	Grants string
-	// Dir is where everything is kept; it must be empty or not exist ("": a temporary folder). Keep leaves it there, and whoever names it
-	// again starts the same planet, which is kept again.
+	// Dir holds all files. It must be empty or not exist ("": a temporary folder). Keep leaves it in place at the end.
+	// Naming a kept folder again restarts the same planet, and keeps it again.
 	Dir  string
 	Keep bool
 	// Regions are the names of the regions (DefaultRegions); the first takes writes. Nodes is how many each has (2).
 	Regions []regions.ID
 	Nodes   int
-	// Spare are more regions, of which nothing runs but Redis, and which no other knows of until Include.
+	// Spare lists extra regions. Only their Redis runs, and the other regions do not know them until Include.
 	Spare []regions.ID
-	// WAN puts the real round trips between regions.
+	// WAN adds realistic latency between regions.
 	WAN bool
-	// Links lets Blackhole separate regions. It and WAN put a proxy into every way between two regions; else they reach each other directly.
+	// Links lets Blackhole separate regions. With Links or WAN, connections between regions go through proxies.
+	// Otherwise they are direct.
 	Links bool
 	// Async lets the primary acknowledge commits before a standby has them.
 	Async bool
-	// Separate gives each region a network of its own, so that Drop can separate them: see Separable. Then there are no proxies
-	// between them, so neither WAN nor Links, and servers do not listen on loopback.
+	// Separate gives each region its own network, so that Drop can separate them (see Separable). Servers then do not
+	// listen on loopback. There are no proxies, so it excludes WAN and Links.
 	Separate bool
-	// DatabaseBytes puts each region's database on a file system of its own of so many bytes, in memory, so that it can be full (0: with all
-	// else). It needs what Separate needs.
+	// DatabaseBytes, if not 0, puts each region's database on its own in-memory file system of this size, so that tests
+	// can fill it. It has the same requirements as Separate.
 	DatabaseBytes int64
-	// NoFsync makes commits quick that need not survive a crash of the machine.
+	// NoFsync speeds up commits. They may then be lost if the machine crashes.
 	NoFsync bool
 	// Demo loads the demo stores; Stores is a file of stores to import instead ("": none).
 	Demo   bool
 	Stores string
-	// NodeArgs are more flags for each node, RegionArgs for those of one region; RedisSettings go to the nodes' Redis.
+	// NodeArgs adds flags to every node, and RegionArgs to one region's nodes. RedisSettings go to the nodes' Redis.
 	NodeArgs      []string
 	RegionArgs    map[regions.ID][]string
 	RedisSettings map[string]string
-	// Output gets every line that a part prints, prefixed, one Write a line (nil: nobody). Color paints the prefixes.
+	// Output gets every line that a part prints, prefixed, in one Write per line. Nil discards them. Color colours the
+	// prefixes.
 	Output io.Writer
 	Color  bool
 	// Timeout bounds the start of the planet, and of a node (2 minutes).
@@ -98,14 +100,13 @@ func (o Options) Validate() error {
 		faults = append(faults, fmt.Errorf("%d nodes a region are not between 1 and 20", o.Nodes))
 	}
 	if o.Separate && (o.WAN || o.Links) {
-		faults = append(faults,
-			errors.New(
-				"regions with networks of their own have no proxies between them, so neither distances nor links"))
+		faults = append(faults, errors.New(
+			"regions with networks of their own have no proxies between them, so neither distances nor links"))
 	}
 	return errors.Join(faults...)
 }
 
-// all are the regions that there may ever be.
+// all returns all regions, including the spare ones.
 func (o Options) all() []regions.ID { return slices.Concat(o.Regions, o.Spare) }
 
 func (o Options) withDefaults() Options {
@@ -121,18 +122,18 @@ func (o Options) withDefaults() Options {
 type Planet struct {
 	o          Options
 	began      time.Time
-	dir        string // of everything
-	files      string // of the databases: dir, or elsewhere if the account cannot reach that
+	dir        string // the planet's folder
+	files      string // the databases' folder: dir, unless their user cannot reach it
 	made       bool   // dir was not there before
 	sockets    string
 	key        string
-	clusterKey string // guarded by mu, as Program and Env of o
+	clusterKey string // guarded by mu, as are o.Program and o.Env
 	password   string // of the roles of all databases
 	out        io.Writer
-	own        *output // for what the planet itself has to say
+	own        *output // for the planet's own messages
 	guard      *guard
-	before     *kept    // nil: it is a new one
-	lock       *os.File // nil: the folder does not stay
+	before     *kept    // nil for a new planet
+	lock       *os.File // nil unless the folder is kept
 	links      *links
 	network    *network  // nil: all are on loopback
 	regions    []*Region // the spare ones last
@@ -147,7 +148,7 @@ type Planet struct {
 	mu      sync.Mutex
 	written string               // guarded by mu: what planet.json holds
 	primary regions.ID           // guarded by mu: "" before anybody was asked
-	seen    map[*server]*process // guarded by mu: the processes that were told about
+	seen    map[*server]*process // guarded by mu: the processes already reported
 }
 
 // Region is a region of a Planet.
@@ -161,8 +162,8 @@ type Region struct {
 	part atomic.Bool // the settings of the others name it
 }
 
-// Start starts a planet. It returns when all regions serve, and have the stores that are asked for; if that fails, nothing
-// is left.
+// Start starts a planet. It returns when all regions serve and have the requested stores. If it fails, it leaves
+// nothing behind.
 func Start(ctx context.Context, o Options) (*Planet, error) {
 	if err := errors.Join(o.Validate(), Available()); err != nil {
 		return nil, err
@@ -184,7 +185,8 @@ func Start(ctx context.Context, o Options) (*Planet, error) {
 	return p, nil
 }
 
-// newPlanet makes folders, ports and the guard, and starts no server. The planet is to be stopped even where it failed.
+// newPlanet sets up folders, ports and the guard, but starts no server. The caller must stop the planet even after an
+// error.
 func newPlanet(o Options, before *kept) (*Planet, error) {
 	p := &Planet{o: o, before: before, began: time.Now(), clusterKey: rand.Text() + rand.Text(), password: rand.Text(),
 		seen: map[*server]*process{}}
@@ -259,12 +261,12 @@ func (p *Planet) makeFolders() (err error) {
 		p.lock, err = lockFolder(p.dir)
 	}
 	if err != nil {
-		p.dir = "" // nothing in there is this planet's
+		p.dir = "" // nothing in it belongs to this planet
 		return err
 	}
 	if p.o.Dir == "" {
 		p.made = true
-		if err := os.Chmod(p.dir, 0o711); err != nil { // the servers' account goes through it
+		if err := os.Chmod(p.dir, 0o711); err != nil { // the servers' user must be able to enter it
 			return err
 		}
 	}
@@ -339,7 +341,7 @@ func (p *Planet) start(ctx context.Context) error {
 	return errors.Join(p.remember(), p.update())
 }
 
-// startParts starts everything at once, as far as one does not need the other.
+// startParts starts all parts in parallel, as far as their dependencies allow.
 func (p *Planet) startParts(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
 	databases := make([]chan struct{}, len(p.regions)) // closed when the region's database takes SQL
@@ -353,7 +355,7 @@ func (p *Planet) startParts(ctx context.Context) error {
 	for i, r := range p.regions {
 		g.Go(func() (err error) {
 			dir := filepath.Join(p.dir, string(r.ID), "redis")
-			if err := os.RemoveAll(dir); err != nil { // of a planet that was kept: nothing that counts is in there
+			if err := os.RemoveAll(dir); err != nil { // a kept planet leaves nothing of value here
 				return err
 			}
 			r.Redis, err = StartRedis(ctx, RedisConfig{Name: string(r.ID) + "-redis", Dir: dir,
@@ -385,13 +387,13 @@ func (p *Planet) startNodes(ctx context.Context, r *Region) error {
 	return nil
 }
 
-// startDatabases starts the first region's database, then the others as copies of it, and closes up[i] when that of the i-th
-// region takes SQL.
+// startDatabases starts the first region's database, then the others as copies of it. It closes up[i] when the database
+// of region i accepts SQL.
 func (p *Planet) startDatabases(ctx context.Context, up []chan struct{}) error {
 	var g errgroup.Group
 	for i, r := range p.Regions() {
 		g.Go(func() error {
-			if i > 0 && p.before == nil { // else any of them may need any other one
+			if i > 0 && p.before == nil { // in a kept planet, any database may depend on any other
 				select {
 				case <-up[0]:
 				case <-ctx.Done():
@@ -412,8 +414,8 @@ func (p *Planet) startDatabases(ctx context.Context, up []chan struct{}) error {
 	return g.Wait()
 }
 
-// schema is what a new database needs before the first node comes: roles that can log in, and one for whoever looks in
-// from outside.
+// schema returns the SQL that a new database needs before the first node starts. It creates the login roles and the
+// operator's role.
 func (p *Planet) schema() string {
 	var sql strings.Builder
 	sql.WriteString(p.o.Grants)
@@ -445,10 +447,10 @@ func (p *Planet) say(format string, args ...any) {
 	_, _ = fmt.Fprintf(p.own, "%5.1f s  %s\n", time.Since(p.began).Seconds(), fmt.Sprintf(format, args...))
 }
 
-// Dir is the folder of everything, File the description of the planet in it, which is true while the planet runs.
+// Dir returns the planet's folder.
 func (p *Planet) Dir() string { return p.dir }
 
-// File is planet.json.
+// File returns the path of planet.json, which describes the planet and stays current while it runs.
 func (p *Planet) File() string { return filepath.Join(p.dir, "planet.json") }
 
 // AdminKey is an API key that may do everything.
@@ -459,16 +461,17 @@ func (p *Planet) Regions() []*Region {
 	return slices.DeleteFunc(slices.Clone(p.regions), func(r *Region) bool { return !r.part.Load() })
 }
 
-// Include names a spare region in the settings of everything that is started from now on; Exclude ends that. What runs is not touched.
+// Include adds a spare region to the settings of every process that starts from now on. It does not affect running
+// processes.
 func (p *Planet) Include(id regions.ID) { p.Region(id).part.Store(true) }
 
-// Exclude is the end of Include, for any region but the first.
+// Exclude undoes Include. It works for any region but the first.
 func (p *Planet) Exclude(id regions.ID) { p.Region(id).part.Store(false) }
 
-// Witness is the voter without data, nil where there is none.
+// Witness returns the voter without data, or nil if there is none.
 func (p *Planet) Witness() *Node { return p.witness }
 
-// Region is the one with that name, which may be a spare one, or nil.
+// Region returns the region with that name, even a spare one, or nil.
 func (p *Planet) Region(id regions.ID) *Region {
 	for _, r := range p.regions {
 		if r.ID == id {
@@ -478,7 +481,7 @@ func (p *Planet) Region(id regions.ID) *Region {
 	return nil
 }
 
-// Nodes are those of all regions that take part.
+// Nodes returns the nodes of all regions that take part.
 func (p *Planet) Nodes() []*Node {
 	var all []*Node
 	for _, r := range p.Regions() {
@@ -490,7 +493,7 @@ func (p *Planet) Nodes() []*Node {
 // first is the region that took writes at the start.
 func (p *Planet) first() regions.ID { return p.regions[0].ID }
 
-// Primary is the region that takes writes, as the nodes agreed the last time that one was asked.
+// Primary returns the region that takes writes, as of the last poll of the nodes.
 func (p *Planet) Primary() regions.ID {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -502,15 +505,15 @@ func (p *Planet) RoundTrip(a, b regions.ID) time.Duration {
 	return roundTrip(place{a, p.Region(a).At}, place{b, p.Region(b).At})
 }
 
-// Blackhole lets nothing through between two regions, and tells nobody, until Heal; with b "" between a and all others. It needs Options.Links
-// or WAN.
+// Blackhole silently blocks all traffic between two regions until Heal. If b is "", it isolates a from all others. It
+// needs Options.Links or WAN.
 func (p *Planet) Blackhole(a, b regions.ID) { p.links.each(a, b, (*Proxy).Blackhole) }
 
 // Heal ends Blackhole.
 func (p *Planet) Heal(a, b regions.ID) { p.links.each(a, b, (*Proxy).Heal) }
 
-// Drop lets nothing get from one region to another any more, and tells nobody, until Mend; with to "" in both directions between it and all
-// others, the witness included. It needs Options.Separate.
+// Drop silently blocks traffic from one region to another until Mend. If to is "", it blocks both directions between
+// that region and all others, including the witness. It needs Options.Separate.
 func (p *Planet) Drop(from, to regions.ID, what Traffic) error {
 	if p.network == nil {
 		return errNotSeparated
@@ -529,7 +532,8 @@ func (p *Planet) Drop(from, to regions.ID, what Traffic) error {
 	return nil
 }
 
-// Lose drops that share of all UDP packets between regions by chance, so of gossip, for good. It needs Options.Separate and nft.
+// Lose randomly drops the given share of UDP packets (gossip) between regions. Mend does not undo it. It needs
+// Options.Separate and nft.
 func (p *Planet) Lose(share float64) error {
 	if p.network == nil {
 		return errNotSeparated
@@ -545,7 +549,7 @@ func (p *Planet) Mend() error {
 	return p.network.heal()
 }
 
-// databasePort is that of a region's PostgreSQL, or one that nobody has.
+// databasePort returns the port of a region's PostgreSQL, or an unused port if it has none.
 func (p *Planet) databasePort(id regions.ID) int {
 	if r := p.Region(id); r != nil {
 		return r.Postgres.addr.port
