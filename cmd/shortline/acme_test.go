@@ -29,8 +29,8 @@ import (
 
 const acmeName = "shortline.test"
 
-// pebble is the test authority of Let's Encrypt, which looks at a node as the real one does. Every name is on loopback for it; httpPort and
-// tlsPort stand for 80 and 443.
+// pebble is the test authority of Let's Encrypt. It validates a node as the real authority does. It resolves every name
+// to loopback, and uses httpPort and tlsPort instead of 80 and 443.
 func pebble(t *testing.T, httpPort, tlsPort int) (http.Handler, *ca.CAImpl) {
 	t.Helper()
 	t.Setenv("PEBBLE_VA_NOSLEEP", "1")
@@ -73,7 +73,8 @@ func lastPort(t *testing.T, addr string) int {
 	return port
 }
 
-// A node gets its certificate from an ACME authority, by its TLS port or by its plain one, keeps it, and leads http:// to https://.
+// A node gets its certificate from an ACME authority, through its TLS port or its plain port. It keeps the certificate
+// and redirects http:// to https://.
 func TestCertificateByACME(t *testing.T) {
 	for _, by := range []string{"tls-alpn-01", "http-01"} {
 		t.Run(by, func(t *testing.T) {
@@ -103,7 +104,7 @@ func TestCertificateByACME(t *testing.T) {
 			}
 			lookAt := tlsPort
 			if by == "http-01" {
-				lookAt = 1 // nobody is there, so that this challenge fails
+				lookAt = 1 // nothing listens there, so this challenge fails
 			}
 			front, authority := pebble(t, httpPort, lookAt)
 			handler.Store(&front)
@@ -153,7 +154,7 @@ func onLoopback(port int) func(context.Context, string, string) (net.Conn, error
 
 var plainLine = regexp.MustCompile(`http:// is led to TLS.* at=(\S+)`)
 
-// plainAddr is what the node of the process says of --http-listen.
+// plainAddr returns the address that the node reports for --http-listen.
 func plainAddr(t *testing.T, p *process) string {
 	t.Helper()
 	m := plainLine.FindStringSubmatch(p.stderr.String())

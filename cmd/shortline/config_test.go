@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// settings are the flags of a command that has one of each kind.
+// settings holds a test command's flags, one of each kind.
 type settings struct {
 	listen string
 	nodes  int
@@ -22,7 +22,7 @@ type settings struct {
 	cors   []string
 }
 
-// load runs a command with the settings as the program does, and returns what it got.
+// load runs that command as the program would, and returns the settings that it received.
 func load(t *testing.T, args, yaml string, env map[string]string) (settings, error) {
 	t.Helper()
 	var s settings

@@ -12,15 +12,17 @@ import (
 	"github.com/shortline/shortline/internal/node"
 )
 
-// What the command promises beside regions/control's own tests: nothing happens without the name typed out, and a backup goes
-// where it is told to and over nothing.
+// This covers what the tests of regions/control do not. The command does nothing until the name is typed out. A backup
+// goes to the given path and overwrites nothing.
 func TestControlCommands(t *testing.T) {
 	data := t.TempDir()
 	if err := os.Mkdir(filepath.Join(data, "control"), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	state := `{"format":1,"cluster":"ours","incarnation":1,"index":9,"state":{"cluster":"shortline","cluster_id":"x","epoch":3,"primary":"us","primary_epoch":3,
-		"regions":{"us":{"point":{"lat":1,"lng":2},"state":"active","since":"2026-01-01T00:00:00Z"},"eu":{"point":{"lat":1,"lng":2},"state":"active","since":"2026-01-01T00:00:00Z"}}}}`
+	state := `{"format":1,"cluster":"ours","incarnation":1,"index":9,"state":{"cluster":"shortline",` +
+		`"cluster_id":"x","epoch":3,"primary":"us","primary_epoch":3,
+		"regions":{"us":{"point":{"lat":1,"lng":2},"state":"active","since":"2026-01-01T00:00:00Z"},` +
+		`"eu":{"point":{"lat":1,"lng":2},"state":"active","since":"2026-01-01T00:00:00Z"}}}}`
 	if err := os.WriteFile(filepath.Join(data, "control", "state.json"), []byte(state), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -72,7 +74,7 @@ func TestControlCommands(t *testing.T) {
 	}
 }
 
-// A witness has no clients and no part in gossip, so it needs no place, and none of its region's name.
+// A witness has no clients and does not gossip. So it needs no location, either from a flag or from its region's name.
 func TestWitnessNeedsNoPlace(t *testing.T) {
 	args := []string{"--region", "witness", "--control-voters", "us=127.0.0.1:1,witness=127.0.0.1:2",
 		"--control-listen", "127.0.0.1:2", "--cluster-key", "0123456789abcdef",

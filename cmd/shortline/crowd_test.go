@@ -16,14 +16,14 @@ import (
 	"time"
 )
 
-// crowd are connections to a node that are of no use: one half is idle after a request, the other sends headers a byte at a time, and
-// comes again when it is cut off.
+// crowd holds useless connections to a node. Half are idle after one request. The others send headers a byte at a time,
+// and reconnect when they are cut off.
 type crowd struct {
 	t    *testing.T
 	addr string
 	idle []net.Conn
 	slow []net.Conn
-	sent []int // bytes of headers, by slow connection
+	sent []int // header bytes sent on each slow connection
 	cuts int
 }
 
@@ -36,7 +36,7 @@ func (c *crowd) dial(text string) net.Conn {
 		_, err = io.WriteString(conn, text)
 	}
 	if err != nil {
-		c.t.Errorf("dial: %v", err) // not only from the test's own goroutine
+		c.t.Errorf("dial: %v", err) // may run outside the test's goroutine
 	}
 	return conn
 }
@@ -83,8 +83,8 @@ func (c *crowd) leave() {
 	}
 }
 
-// A thousand connections that are idle or slow, or with SHORTLINE_TEST_LONG=1 ten thousand, to a node that is a process of its own:
-// everybody else is answered. What it took is told.
+// A node process with a thousand idle or slow connections still answers everybody else. SHORTLINE_TEST_LONG=1 makes it
+// ten thousand. The test logs the cost.
 func TestCrowdHurtsNobody(t *testing.T) {
 	many := 1000
 	if os.Getenv("SHORTLINE_TEST_LONG") == "1" {
@@ -157,7 +157,7 @@ var adminAddress = regexp.MustCompile(`msg=ready .*admin=(http://[0-9.:]+)`)
 
 var connectionsLine = regexp.MustCompile(`(?m)^shortline_http_connections (\d+)$`)
 
-// connections is how many the node says are open.
+// connections returns the number of open connections that the node reports.
 func (f *flood) connections() int {
 	f.t.Helper()
 	res, err := http.Get(string(adminAddress.FindSubmatch([]byte(f.stderr.String()))[1]) + "/metrics")
@@ -174,7 +174,7 @@ func (f *flood) connections() int {
 	return n
 }
 
-// resident is the memory of a process, in bytes.
+// resident returns the resident memory of a process, in bytes.
 func resident(t *testing.T, pid int) int64 {
 	t.Helper()
 	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/statm", pid))

@@ -22,7 +22,7 @@ import (
 
 const deployDir = "../../deploy"
 
-// Every variable that something in deploy sets is a flag of the program: a setting that has another name does nothing.
+// Every variable set in deploy must match a flag of the program. A misnamed setting would do nothing.
 func TestDeploySetsFlagsThatExist(t *testing.T) {
 	known := map[string]bool{"SHORTLINE_CONFIG": true}
 	eachFlag(newRootCommand(&app{}), func(f *pflag.Flag) { known[envName(f.Name)] = true })
@@ -45,11 +45,11 @@ func TestDeploySetsFlagsThatExist(t *testing.T) {
 	}
 }
 
-// unit is a systemd unit as far as it says what runs.
+// unit is the part of a systemd unit that says what to run.
 type unit struct {
 	t       *testing.T
 	lines   map[string][]string
-	root    string // stands for / of the paths in it
+	root    string // replaces / in the unit's paths
 	started *process
 }
 
@@ -75,7 +75,7 @@ func readUnit(t *testing.T, name, root string) *unit {
 	return u
 }
 
-// set writes a file of settings where the unit reads it; the unit must read it.
+// set writes a settings file. It must be a file that the unit reads.
 func (u *unit) set(file string, settings ...string) {
 	u.t.Helper()
 	found := false
@@ -94,7 +94,7 @@ func (u *unit) set(file string, settings ...string) {
 	}
 }
 
-// command is what systemd would execute: ExecStart with nothing in its environment but what the unit sets.
+// command returns what systemd would execute: ExecStart, with only the unit's environment.
 func (u *unit) command() *exec.Cmd {
 	u.t.Helper()
 	program, args, _ := strings.Cut(u.lines["ExecStart"][0], " ")
@@ -126,7 +126,7 @@ func (u *unit) command() *exec.Cmd {
 	return cmd
 }
 
-// start runs the unit until the program says that it is ready, and returns what it said.
+// start starts the unit, waits for the program's ready line and returns it.
 func (u *unit) start() (ready string) {
 	u.t.Helper()
 	p := &process{t: u.t, cmd: u.command(), stderr: new(safeBuffer), exited: make(chan error, 1)}
@@ -149,7 +149,7 @@ func (u *unit) start() (ready string) {
 	return ready
 }
 
-// stop ends it as systemd does: SIGTERM to the main process.
+// stop stops the unit as systemd does, with SIGTERM to the main process.
 func (u *unit) stop() {
 	u.t.Helper()
 	if err := u.started.cmd.Process.Signal(syscall.SIGTERM); err != nil {
@@ -160,7 +160,7 @@ func (u *unit) stop() {
 	}
 }
 
-// The unit of the package starts a node with nothing else, and it is there again with its data after a restart.
+// The packaged unit starts a node without further setup. The node keeps its data across a restart.
 func TestUnitStartsANode(t *testing.T) {
 	u := readUnit(t, "shortline", t.TempDir())
 	u.set("/etc/shortline/shortline.env", `SHORTLINE_LISTEN="127.0.0.1:0"`, "SHORTLINE_ADMIN_LISTEN=127.0.0.1:0",
@@ -179,8 +179,8 @@ func TestUnitStartsANode(t *testing.T) {
 	}
 }
 
-// Both units together are one region, set up as cloud-init does it in deploy/terraform: the agent makes a database with roles and
-// passwords, and a node writes to it.
+// The two units together make one region, set up as by cloud-init in deploy/terraform. The agent creates a database
+// with roles and passwords, and a node writes to it.
 func TestUnitsStartADatabaseAndANode(t *testing.T) {
 	planet.Need(t)
 	root, err := os.MkdirTemp("", "shortline-units")
@@ -188,7 +188,7 @@ func TestUnitsStartADatabaseAndANode(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = os.RemoveAll(root) })
-	if err := os.Chmod(root, 0o755); err != nil { // as root, PostgreSQL runs as somebody else
+	if err := os.Chmod(root, 0o755); err != nil { // under root, PostgreSQL runs as another user
 		t.Fatal(err)
 	}
 	addr := freeAddr(t)
@@ -246,7 +246,7 @@ func readmeAdminKey(t *testing.T) string {
 	return string(key)
 }
 
-// What the units may do is bounded.
+// The units have restricted privileges.
 func TestUnitsAreHardened(t *testing.T) {
 	names := []string{"shortline", "shortline-db", "shortline-backup"}
 	for i, user := range []string{"shortline", "postgres", "postgres"} {
@@ -294,14 +294,14 @@ func TestUnitsAreHardened(t *testing.T) {
 		CombinedOutput(); err != nil || len(out) > 0 {
 		t.Errorf("systemd-analyze verify: %v\n%s", err, out)
 	}
-	// 100 is everything, 0 nothing; a change that opens the units has to be meant.
+	// Exposure goes from 0 (none) to 100 (full). A change that raises it must be deliberate.
 	if out, err := exec.Command("systemd-analyze",
 		append([]string{"security", "--offline=true", "--threshold=20"}, files...)...).CombinedOutput(); err != nil {
 		t.Errorf("systemd-analyze security: %v\n%s", err, out)
 	}
 }
 
-// composeService is what of a service in a compose file is looked at.
+// composeService holds the fields of a compose service that the test checks.
 type composeService struct {
 	Image       string
 	User        string
@@ -314,8 +314,8 @@ type composeService struct {
 	Hostname    string
 }
 
-// The containers' own folders are read-only, they run as nobody in particular, and only this machine reaches them; what their settings
-// name is there.
+// The containers have read-only file systems, run as unprivileged users, and are reachable only from this machine.
+// Every service and volume that they refer to exists.
 func TestCompose(t *testing.T) {
 	t.Run("one region", func(t *testing.T) { checkCompose(t, "compose.yaml", `db|redis|node-[12]`, 2, 4) })
 	t.Run("three regions", func(t *testing.T) {
@@ -323,7 +323,8 @@ func TestCompose(t *testing.T) {
 	})
 }
 
-// checkCompose wants that many nodes and services, of which settings speak by names that match.
+// checkCompose checks a file, including its numbers of nodes and services. names is a pattern that finds service names
+// in the settings.
 func checkCompose(t *testing.T, file, names string, nodes, services int) {
 	text, err := os.ReadFile(filepath.Join(deployDir, "container", file))
 	if err != nil {
@@ -340,7 +341,7 @@ func checkCompose(t *testing.T, file, names string, nodes, services int) {
 	found := 0
 	for name, s := range c.Services {
 		if name == "certificates" {
-			continue // it gives files to their owners, and ends
+			continue // it sets the owners of files and exits
 		}
 		if !s.ReadOnly || s.User == "" || s.User == "root" || strings.Join(s.CapDrop, "") != "ALL" ||
 			strings.Join(s.SecurityOpt, "") != "no-new-privileges:true" || s.Hostname != name {
@@ -374,7 +375,7 @@ func checkCompose(t *testing.T, file, names string, nodes, services int) {
 	}
 }
 
-// Images run the program as somebody without rights, and begin with something that has a version.
+// Images run the program as an unprivileged user, and their base images have a version.
 func TestDockerfile(t *testing.T) {
 	text, err := os.ReadFile(filepath.Join(deployDir, "container/Dockerfile"))
 	if err != nil {
@@ -406,7 +407,7 @@ func TestDockerfile(t *testing.T) {
 	}
 }
 
-// What the package installs is there, with the paths that the units name.
+// The files that the package installs exist, and go to the paths that the units use.
 func TestPackage(t *testing.T) {
 	text, err := os.ReadFile(filepath.Join(deployDir, "debian/nfpm.yaml"))
 	if err != nil {

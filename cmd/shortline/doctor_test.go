@@ -36,7 +36,7 @@ func TestDoctorJudges(t *testing.T) {
 		name  string
 		judge func(*findings)
 		want  verdict
-		says  string // a part of what the worst says or advises
+		says  string // a substring of the worst finding's text or advice
 	}{
 		{"sound PostgreSQL", pg(func(*postgres.Facts) {}), fine, ""},
 		{"old PostgreSQL", pg(func(f *postgres.Facts) { f.Version = 140010 }), fail, "upgrade to PostgreSQL 15"},
@@ -168,7 +168,7 @@ func TestConfigCheck(t *testing.T) {
 	}
 }
 
-// api is an address that answers.
+// api returns the address of a test listener.
 func api(t *testing.T) string {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -190,8 +190,8 @@ func TestStrayVariables(t *testing.T) {
 	}
 }
 
-// testDoctor lets the doctor look at a region's servers. Those of a test's planet have fsync off, which it must find; with
-// that set right it finds no fault.
+// testDoctor runs doctor on a region's servers. It must find that a test planet has fsync off. Once that is fixed, it
+// must find no fault.
 func (w *world) testDoctor(told) {
 	r := w.Region(w.Primary())
 	ctx := w.deadline()

@@ -23,7 +23,7 @@ import (
 	"github.com/shortline/shortline/regions/gossip"
 )
 
-// loadIdentity loads a certificate, whatever the deployment in it.
+// loadIdentity loads a certificate of any deployment.
 func loadIdentity(t *testing.T, f pki.Files, deployment string) *pki.Identity {
 	t.Helper()
 	id, err := pki.Load(f, deployment, "", slog.New(slog.DiscardHandler))
@@ -33,7 +33,7 @@ func loadIdentity(t *testing.T, f pki.Files, deployment string) *pki.Identity {
 	return id
 }
 
-// strangerOf makes a certificate of another authority, for somebody who trusts that of the planet.
+// strangerOf makes an identity that trusts the planet's authority but has a certificate from another one.
 func strangerOf(t *testing.T, trusted string) *pki.Identity {
 	t.Helper()
 	dir := t.TempDir()
@@ -60,8 +60,8 @@ func strangerOf(t *testing.T, trusted string) *pki.Identity {
 	return loadIdentity(t, f, "planet")
 }
 
-// internalDoors tries every listener that is for other nodes of the deployment, as somebody who has some of what it takes, and as one who
-// has all of it: only the last is answered.
+// internalDoors calls every internal listener with partial credentials and with complete ones. Only the caller with
+// complete credentials is answered.
 func internalDoors(w *world) {
 	t := w.T
 	region := w.Regions()[0]
@@ -75,7 +75,7 @@ func internalDoors(w *world) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	lost := loadIdentity(t, theirs, "planet") // without the list of what is revoked, so that it goes there
+	lost := loadIdentity(t, theirs, "planet") // without the revocation list, so it still tries to connect
 	if err := w.Revoke(theirs.Cert); err != nil {
 		t.Fatal(err)
 	}
@@ -105,7 +105,8 @@ func internalDoors(w *world) {
 		if err := call("another key of some length", member); !errors.As(err, &why) || why.Kind != peer.Unauthorized {
 			t.Errorf("%s: the certificate without the key: %v", door.name, err)
 		}
-		w.eventually(door.name+" has read the list", func() bool { return call(w.ClusterKey(), lost) != nil }) // it looks once a second
+		// The listener checks the list once a second.
+		w.eventually(door.name+" has read the list", func() bool { return call(w.ClusterKey(), lost) != nil })
 		for name, id := range map[string]*pki.Identity{
 			"no TLS": nil, "another authority's certificate": stranger, "a revoked certificate": lost,
 		} {
@@ -153,8 +154,8 @@ func internalDoors(w *world) {
 	}
 }
 
-// secretsStayHidden looks for the planet's secrets wherever somebody else may look: in what all its parts print, in the command lines and
-// in the metrics.
+// secretsStayHidden searches for the planet's secrets wherever others could see them: in the output of all processes,
+// in command lines and in metrics.
 func secretsStayHidden(w *world) {
 	secrets := map[string]string{}
 	for i, s := range w.Secrets() {
@@ -170,7 +171,7 @@ func secretsStayHidden(w *world) {
 			}
 		}
 	}
-	// A switchover makes PostgreSQL say what it is set to.
+	// A switchover makes PostgreSQL log its settings.
 	var answer map[string]any
 	_, err := w.client(w.Nodes()[0], nil).AdminPost(w.deadline(),
 		"switchover", map[string]any{"to": "eu-west", "reason": "a test"}, &answer)
@@ -203,7 +204,7 @@ func secretsStayHidden(w *world) {
 	for _, path := range lines {
 		text, err := os.ReadFile(path)
 		if err != nil {
-			continue // it ended
+			continue // the process has exited
 		}
 		if bytes.Contains(text, []byte(w.Dir())) {
 			seen++
@@ -310,7 +311,8 @@ func TestCACommand(t *testing.T) {
 			}
 		}
 	}
-	// The certificate of the first authority is refused by whoever trusts the second alone; the newer one is not.
+	// A peer that trusts only the second authority refuses the first authority's certificate, and accepts the newer
+	// one.
 	f := pki.Files{CA: "shortline-ca/ca.pem", Cert: "certs/us-east-node-1.pem", Key: "certs/us-east-node-1.key"}
 	loadIdentity(t, f, "shop")
 	if _, err := pki.Load(pki.Files{CA: f.CA, Cert: "certs/eu-west-db.pem", Key: "certs/eu-west-db.key"},
@@ -319,7 +321,7 @@ func TestCACommand(t *testing.T) {
 	}
 }
 
-// Two nodes with different keys do not find each other, and do once the file of one has the key of the other.
+// Two nodes with different keys find each other only after one node's file gets the other's key.
 func TestGossipKeysAreReadAgain(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

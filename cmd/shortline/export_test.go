@@ -13,14 +13,17 @@ import (
 	"github.com/shortline/shortline/internal/planet"
 )
 
-// oddStores are stores whose texts files have trouble with, in the form of the API.
+// oddStores are stores in the API's form, with texts that cause trouble in files.
 const oddStores = `{"id":"-1","name":"=1+1","lat":-33.87,"lng":151.21,"phone":"+49 30 123","tags":["a, b","c;d","wifi"]}
-{"id":"007","name":"'s-Hertogenbosch \"Markt\"","lat":51.69,"lng":5.3,"address":{"street":"Markt 1, links","postcode":"0123","country":"NL"},"hours":"Mo-Fr 08:00-18:00; PH off"}
-{"id":"1E5","name":"'-","brand":"@home","lat":0.1,"lng":-0.000001,"timezone":"Etc/GMT+5","hours":"24/7","service_s":33.25}
+{"id":"007","name":"'s-Hertogenbosch \"Markt\"","lat":51.69,"lng":5.3,"address":{"street":"Markt 1, links",` +
+	`"postcode":"0123","country":"NL"},"hours":"Mo-Fr 08:00-18:00; PH off"}
+{"id":"1E5","name":"'-","brand":"@home","lat":0.1,"lng":-0.000001,"timezone":"Etc/GMT+5","hours":"24/7",` +
+	`"service_s":33.25}
 {"id":"b.c_d","name":"Bäckerei; Zürich 🥐","lat":47.37,"lng":8.54,"timezone":"Europe/Zurich","tags":["[x]"]}
 `
 
-// TestExportComesBackUnchanged takes stores out of a node with either database, and into one with the other.
+// TestExportComesBackUnchanged exports stores from a node on either database, and imports them into a node on the
+// other.
 func TestExportComesBackUnchanged(t *testing.T) {
 	nodes := []*process{start(t, filepath.Join(t.TempDir(), "data"))}
 	if planet.Available() == nil {
@@ -79,7 +82,8 @@ func TestExportComesBackUnchanged(t *testing.T) {
 	}
 }
 
-// TestExportKeepsTheOldFile ends exports early: what had the name before stays, and nothing lies beside it.
+// TestExportKeepsTheOldFile interrupts exports. An existing file of that name is kept, and no other file is left
+// behind.
 func TestExportKeepsTheOldFile(t *testing.T) {
 	t.Chdir(t.TempDir())
 	api := newFakeAPI(t)

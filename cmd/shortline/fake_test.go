@@ -16,7 +16,7 @@ import (
 	"github.com/shortline/shortline"
 )
 
-// fakeAPI behaves like the API as far as the command line can tell: enough to see what it asks and how it takes answers.
+// fakeAPI imitates enough of the API to test which requests the commands send and how they handle responses.
 type fakeAPI struct {
 	*httptest.Server
 	mu       sync.Mutex
@@ -37,8 +37,10 @@ func newFakeAPI(t *testing.T) *fakeAPI {
 }
 
 const nearbyJSON = `{"stores":[
- {"id":"a","name":"Café Müller","distance_m":212.4,"open":true,"queue":{"length":4,"wait_s":180,"wait_high_s":300,"usual_length":6.2,"updated_at":"2026-11-23T09:00:00Z","age_s":3}},
- {"id":"b","name":"evil\u001b[2J","distance_m":12345,"open":null,"queue":null}],"region":"local","as_of":"2026-11-23T09:00:03Z","lag_s":0,"next_cursor":null}`
+ {"id":"a","name":"Café Müller","distance_m":212.4,"open":true,"queue":{"length":4,"wait_s":180,"wait_high_s":300,` +
+	`"usual_length":6.2,"updated_at":"2026-11-23T09:00:00Z","age_s":3}},
+ {"id":"b","name":"evil\u001b[2J","distance_m":12345,"open":null,"queue":null}],"region":"local",` +
+	`"as_of":"2026-11-23T09:00:03Z","lag_s":0,"next_cursor":null}`
 
 func (f *fakeAPI) serve(w http.ResponseWriter, r *http.Request) {
 	body, _ := io.ReadAll(r.Body)
@@ -133,7 +135,7 @@ func reply(w http.ResponseWriter, status int, body string) {
 	_, _ = io.WriteString(w, body)
 }
 
-// last is the last request, and how many there were.
+// last returns the last request and the number of requests.
 func (f *fakeAPI) last() (request, body, auth string, n int) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -143,13 +145,13 @@ func (f *fakeAPI) last() (request, body, auth string, n int) {
 	return f.requests[n-1], f.bodies[n-1], f.auth[n-1], n
 }
 
-// ran is what one run of the program left.
+// ran is the result of one run of the program.
 type ran struct {
 	code           int
 	stdout, stderr string
 }
 
-// shell runs the program in a folder of its own with the environment, like a shell would.
+// shell runs the program in its own folder with the given environment, as a shell would.
 func shell(t *testing.T, env map[string]string, stdin string, args ...string) ran {
 	t.Helper()
 	return shellContext(t, t.Context(), env, stdin, args...)

@@ -17,7 +17,7 @@ import (
 	"time"
 )
 
-// flood is a node and clients of it that come from addresses of their own, by way of a proxy that the node trusts.
+// flood is a node whose clients have different addresses, as reported by a trusted proxy.
 type flood struct {
 	*process
 	client *http.Client
@@ -48,7 +48,8 @@ func (f *flood) ask(addr, key string) (*http.Response, error) {
 	return res, errors.Join(err, res.Body.Close())
 }
 
-// One address, or one key, that sends as fast as it can gets what is due to it, and is told so in headers. Nobody else is refused anything.
+// An address or key that sends as fast as it can is held to its rate limit, and the headers say so. No other client is
+// refused.
 func TestFlood(t *testing.T) {
 	const rate, burst = 20, 200
 	f := startFlood(t, "--rate-limit-address", fmt.Sprint(rate), "--rate-limit-key", fmt.Sprint(rate))
@@ -66,7 +67,7 @@ func TestFlood(t *testing.T) {
 				flooders.Go(func() {
 					for n := 0; !calm.Load() || refused.Load() < 10*burst; n++ {
 						addr := "203.0.113.1"
-						if key != "" { // a key is one, wherever it comes from
+						if key != "" { // a key has one limit across all addresses
 							addr = fmt.Sprintf("203.0.%d.%d", 114+i, n%250)
 						}
 						res, err := f.ask(addr, key)
@@ -117,8 +118,8 @@ func TestFlood(t *testing.T) {
 	f.stop()
 }
 
-// TestFloodHurtsNobody measures what others wait for while one address sends ten times its limit, against a quiet time just before. It
-// takes a minute, and a machine on which nothing else is going on.
+// TestFloodHurtsNobody measures other clients' latency while one address sends ten times its limit. It compares that
+// with a quiet period just before. It takes a minute and needs an idle machine.
 func TestFloodHurtsNobody(t *testing.T) {
 	if !longTests {
 		t.Skip("a measurement: set SHORTLINE_TEST_LONG=1")
@@ -149,8 +150,8 @@ func TestFloodHurtsNobody(t *testing.T) {
 	f.stop()
 }
 
-// flood sends so many requests a second from one address until end is called. It writes them as they are and counts what comes back, so that
-// it takes little from the machine that is measured.
+// flood sends perSecond requests a second from one address until end is called. It writes raw requests and only counts
+// the responses, so it adds little load to the measured machine.
 func (f *flood) flood(t *testing.T, perSecond int) (end func() (sent, refused int)) {
 	const conns = 10
 	var requests, refusals atomic.Int64
@@ -196,8 +197,8 @@ func (f *flood) flood(t *testing.T, perSecond int) (end func() (sent, refused in
 	}
 }
 
-// paced sends so many requests a second, each when it is due, and returns how long after that each was answered. Other statuses than
-// those are errors.
+// paced sends perSecond requests a second on a schedule. It returns their latencies, measured from when each was due. A
+// status that is not listed is an error.
 func (f *flood) paced(t *testing.T, perSecond, seconds int, addr func(i int) string, statuses ...int) []time.Duration {
 	took := make([]time.Duration, perSecond*seconds)
 	var all sync.WaitGroup

@@ -9,7 +9,7 @@ import (
 	"github.com/shortline/shortline/internal/node"
 )
 
-// A node that runs is backed up, and goes on in another folder from the copy.
+// A running node is backed up, and a node in another folder continues from the copy.
 func TestBackup(t *testing.T) {
 	dir := t.TempDir()
 	data, file := filepath.Join(dir, "data"), filepath.Join(dir, "copy.db")
@@ -44,7 +44,8 @@ func TestBackup(t *testing.T) {
 	}
 }
 
-// Who grows from a data folder to PostgreSQL keeps stores, lines, history, keys, and the answers to requests that come again.
+// Migrating from a data folder to PostgreSQL keeps stores, lines, history, keys, and the stored responses for retried
+// requests.
 func TestMigrate(t *testing.T) {
 	primary, _ := startDatabase(t)
 	dsn := primary.DSN("shortline", "shortline")

@@ -15,7 +15,7 @@ import (
 	"github.com/shortline/shortline"
 )
 
-// workbook is a sheet as Excel saves it, as far as a reader looks.
+// workbook makes a sheet as Excel saves it, with only the parts that the reader needs.
 func workbook(t *testing.T, rows ...[]string) string {
 	t.Helper()
 	var sheet strings.Builder
@@ -58,7 +58,7 @@ func workbook(t *testing.T, rows ...[]string) string {
 	return out.String()
 }
 
-// stored are all stores of the node, by name.
+// stored returns all stores of the node, by name.
 func stored(t *testing.T, env map[string]string) []shortline.Store {
 	t.Helper()
 	got := shell(t, env, "", "export", "--format", "ndjson")
@@ -77,7 +77,7 @@ func stored(t *testing.T, env map[string]string) []shortline.Store {
 	return stores
 }
 
-// brief is what matters of a store in these tests.
+// brief formats the fields of a store that these tests check.
 func brief(s shortline.Store) string {
 	street := ""
 	if s.Address != nil {
@@ -97,7 +97,7 @@ func TestImportOfFilesThatPeopleHave(t *testing.T) {
 		stdout              string // its counts
 		notes               []string
 		stores              []string
-		ids                 string // of all, where they are given
+		ids                 string // of all stores; optional
 	}{
 		{name: "the number of the house is no id", file: "a.csv",
 			content: "name,street,number,zip,city,lat,lng\nTee Nord,Ahornweg,7,20095,Hamburg,53.551,9.993\n" +
@@ -197,7 +197,7 @@ func TestImportOfFilesThatPeopleHave(t *testing.T) {
 	}
 }
 
-// TestOpenNowWithoutATimezone imports hours without a time zone: the place tells it.
+// TestOpenNowWithoutATimezone imports hours without a time zone. The zone is derived from the place.
 func TestOpenNowWithoutATimezone(t *testing.T) {
 	p := start(t, filepath.Join(t.TempDir(), "data"))
 	t.Chdir(t.TempDir())
@@ -212,7 +212,8 @@ func TestOpenNowWithoutATimezone(t *testing.T) {
 	}
 }
 
-// TestRejectsAreMendedAndImported goes the whole way: rejected, mended in the file of --rejects, and in.
+// TestRejectsAreMendedAndImported covers the whole cycle: rows are rejected, corrected in the --rejects file, and
+// imported.
 func TestRejectsAreMendedAndImported(t *testing.T) {
 	p := start(t, filepath.Join(t.TempDir(), "data"))
 	t.Chdir(t.TempDir())
@@ -243,7 +244,7 @@ func TestRejectsAreMendedAndImported(t *testing.T) {
 				!strings.Contains(string(text), "is required") {
 				t.Fatalf("rejects %s, %v", text, err)
 			}
-			// Once more as it is: the reason does not pile up, and the file may be its own successor.
+			// Import the file unchanged. Reasons must not pile up, and --rejects may name the input file.
 			if got := shell(t, env, "", "import", tc.rejects, "--rejects", tc.rejects); !strings.Contains(got.stdout,
 				"rejected 1 ") || strings.Contains(got.stderr, "not read") {
 				t.Errorf("unmended: %+v", got)

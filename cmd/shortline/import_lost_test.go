@@ -34,7 +34,7 @@ func lostExample(at time.Time) agent.LostTransaction {
 
 func everything(agent.LostChange) bool { return true }
 
-// Lost writes are applied once, whether the client repeats its request before or after, and newer ones stay.
+// Lost writes are applied once, whether the client retries before or after the import. Newer writes are kept.
 func TestImportLost(t *testing.T) {
 	ctx := context.Background()
 	at := time.Now().UTC().Add(-time.Minute).Truncate(time.Millisecond)
@@ -111,7 +111,7 @@ func queueOf(id shortline.StoreID, n int, at time.Time) replication.Item {
 	return replication.Item{Queue: &shortline.QueueUpdate{ID: id, Length: &n, ObservedAt: at}}
 }
 
-// A request of which a part is left out goes without its key: the answer to it would be short.
+// A request that is imported only in part loses its idempotency key, because its stored response would be incomplete.
 func TestLostWritesWithoutAPart(t *testing.T) {
 	tx := lostExample(time.Now())
 	tx.Requests[0].Changes = []int{0, 2}
@@ -121,7 +121,8 @@ func TestLostWritesWithoutAPart(t *testing.T) {
 	}
 }
 
-// A queue comes back as it was told: by its wait, or as withdrawn. Notes alone stay lost, also where an agent saved them that did not know them.
+// A queue is restored as it was reported: as a wait, or as withdrawn. Changes that hold only notes are not restored,
+// even if they were saved by an agent that did not know about notes.
 func TestLostWritesOfNotes(t *testing.T) {
 	at := time.Now().UTC()
 	change := func(rev uint64, length int, notes string) agent.LostChange {

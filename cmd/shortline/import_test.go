@@ -14,7 +14,7 @@ import (
 	"testing"
 )
 
-// took is the part of a summary that is never the same, and noted what it says of the file as a whole.
+// took matches the part of a summary that varies between runs. noted matches the notes about the whole file.
 var (
 	took  = regexp.MustCompile(`in [0-9.]+s \([0-9]+ rows/s\)`)
 	noted = regexp.MustCompile(`(?m)^note: .*\n`)
@@ -80,7 +80,7 @@ func TestImportCountsAndRepeats(t *testing.T) {
 	}
 }
 
-// badRows has a row that cannot be read on line 3, one that the server refuses on line 6 (after a name on two lines).
+// badRows has an unreadable row on line 3. The server refuses the row on line 6, which follows a two-line name.
 const badRows = "id,name,lat,lng,brand\na,A,1,1,\nb,B,,1,\n\"c\",\"C\nC\",1,1,\nd,D,1,1,refused\ne,E,1,1,\n"
 
 func TestImportNamesTheLinesOfTheFile(t *testing.T) {
@@ -96,8 +96,10 @@ func TestImportNamesTheLinesOfTheFile(t *testing.T) {
 		t.Errorf("got  %+v\nwant %+v", got, want)
 	}
 	rejects, err := os.ReadFile("rejects.ndjson")
-	if want := `{"line":3,"id":"b","errors":[{"field":"lat","detail":"is required"}],"row":{"id":"b","name":"B","lat":"","lng":"1","brand":""}}
-{"line":6,"id":"d","errors":[{"field":"brand","detail":"is refused"}],"row":{"id":"d","name":"D","lat":"1","lng":"1","brand":"refused"}}
+	if want := `{"line":3,"id":"b","errors":[{"field":"lat","detail":"is required"}],"row":{"id":"b","name":"B",` +
+		`"lat":"","lng":"1","brand":""}}
+{"line":6,"id":"d","errors":[{"field":"brand","detail":"is refused"}],"row":{"id":"d","name":"D","lat":"1",` +
+		`"lng":"1","brand":"refused"}}
 `; err != nil || string(rejects) != want {
 		t.Errorf("rejects %s, err %v", rejects, err)
 	}
@@ -140,7 +142,7 @@ func TestImportShowsTwentyBadRows(t *testing.T) {
 	}
 }
 
-// TestImportNotes holds what the summary says of a file as a whole, and that two rows with one id leave the later one.
+// TestImportNotes checks the summary's notes about the whole file, and that the later of two rows with one id wins.
 func TestImportNotes(t *testing.T) {
 	t.Chdir(t.TempDir())
 	api := newFakeAPI(t)

@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// TestInstallsFromGit installs the program as people do, with go install and a version, from a bare clone that stands in
-// for the repository's address. Other modules come from where they came from for this test.
+// TestInstallsFromGit installs the program as users do, with go install and a version. A bare clone replaces the
+// repository's address. Other modules come from the same source as for this test's build.
 func TestInstallsFromGit(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds the program")

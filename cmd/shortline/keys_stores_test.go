@@ -101,7 +101,7 @@ func TestEachStore(t *testing.T) {
 	})
 }
 
-// The command is killed when the node has made keys and their answer is on its way.
+// The command is killed after the node has made keys, while the response is in flight.
 func TestEachStoreLosesNoSecret(t *testing.T) {
 	const stores = 20
 	p := start(t, filepath.Join(t.TempDir(), "data"))

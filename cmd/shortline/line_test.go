@@ -37,7 +37,7 @@ func TestQueueLine(t *testing.T) {
 			client.Opening{Open: &yes}, "closes before you would be served, last report now"},
 		{ago(0, client.Queue{Basis: client.BasisNothing}), client.Opening{Open: &no, OpensAt: &opens},
 			"closed, opens " + opens.Format("15:04")},
-		{ago(0, client.Queue{}), client.Opening{Open: &no}, "closed"}, // a server of an older release tells a wait all the same
+		{ago(0, client.Queue{}), client.Opening{Open: &no}, "closed"}, // an older server still sends a wait
 	} {
 		if got := queueLine(tc.queue, tc.opening); got != "a: "+tc.want && !strings.Contains(got, "tomorrow") {
 			t.Errorf("%q, want %q", got, tc.want)
@@ -47,7 +47,7 @@ func TestQueueLine(t *testing.T) {
 
 func TestShopTime(t *testing.T) {
 	tokyo := time.FixedZone("", 9*3600)
-	now := time.Date(2026, 12, 22, 16, 0, 0, 0, time.UTC) // one o'clock of the 23rd there, a Wednesday
+	now := time.Date(2026, 12, 22, 16, 0, 0, 0, time.UTC) // 01:00 on Wednesday the 23rd, local time
 	for want, at := range map[string]time.Time{
 		"09:00":          time.Date(2026, 12, 23, 9, 0, 0, 0, tokyo),
 		"tomorrow 09:00": time.Date(2026, 12, 24, 9, 0, 0, 0, tokyo),

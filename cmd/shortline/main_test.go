@@ -20,7 +20,7 @@ func TestExitCodes(t *testing.T) {
 	for _, tc := range []struct {
 		args   string
 		code   int
-		stderr string // a part of it
+		stderr string // a substring
 	}{
 		{"", 0, ""},
 		{"--help", 0, ""},
@@ -278,7 +278,7 @@ func TestLocalAdminKey(t *testing.T) {
 		"queue set a 1":           "Bearer " + key,
 		"keys list":               "Bearer " + key,
 		"queue set a 1 --key sl1": "Bearer sl1",
-		"queue get a":             "", // reading needs none
+		"queue get a":             "", // reads need no key
 	} {
 		if got := shell(t, env, "", strings.Fields(args)...); got.code != 0 {
 			t.Errorf("%s: %+v", args, got)

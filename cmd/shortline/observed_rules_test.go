@@ -13,9 +13,13 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-const deployFolder, runbookPage, runbookURL = "../../deploy", "../../docs/operations/alerts.md", "https://github.com/shortline/shortline/blob/main/docs/operations/alerts.md#"
+const (
+	deployFolder = "../../deploy"
+	runbookPage  = "../../docs/operations/alerts.md"
+	runbookURL   = "https://github.com/shortline/shortline/blob/main/docs/operations/alerts.md#"
+)
 
-// ruleFile is a file of rules of Prometheus.
+// ruleFile is a Prometheus rule file.
 type ruleFile struct {
 	Groups []struct {
 		Rules []rule
@@ -58,7 +62,8 @@ var (
 	matcher  = regexp.MustCompile(`([a-z_]+)\s*(=~|!~|!=|=)\s*("(?:[^"\\]|\\.)*")`)
 )
 
-// metricsIn are the names of metrics and of recorded ones that an expression reads; histograms by their own name.
+// metricsIn returns the names of the metrics and recording rules that an expression reads. Histograms have their base
+// name.
 func metricsIn(expr string) []string {
 	var names []string
 	for _, name := range metric.FindAllString(quoted.ReplaceAllString(expr, `""`), -1) {
@@ -69,10 +74,10 @@ func metricsIn(expr string) []string {
 	return names
 }
 
-// targetLabels are those that a scrape adds, and le.
+// targetLabels include le and the labels that a scrape adds.
 var targetLabels = []string{"region", "instance", "job", "le", "quantile", "code", "route"}
 
-// faults says what an expression reads that no process tells: metrics, labels, values.
+// faults lists the metrics, labels and values that an expression reads but no process exports.
 func (t told) faults(expr string, records map[string]bool, other map[string]bool) (faults []string) {
 	for _, name := range metricsIn(expr) {
 		if t.find(name) == nil && !records[name] && !other[name] && name != "up" {
@@ -98,7 +103,7 @@ func (t told) faults(expr string, records map[string]bool, other map[string]bool
 	return faults
 }
 
-// find returns what is told under a name, or of the histogram whose series has the name.
+// find returns the exported metric with this name, or the histogram that has a series with this name.
 func (t told) find(name string) *toldMetric {
 	for _, suffix := range []string{"", "_bucket", "_sum", "_count"} {
 		if base, ok := strings.CutSuffix(name, suffix); ok && t[base] != nil &&
@@ -109,14 +114,14 @@ func (t told) find(name string) *toldMetric {
 	return nil
 }
 
-// testRules holds that every rule reads what is told, and that every dashboard does.
+// testRules checks that all rules and dashboards read only exported metrics.
 func (w *world) testRules(told told) {
 	records, alerts := readRules(w)
 	recorded := map[string]bool{}
 	for _, r := range records {
 		recorded[r.Record] = true
 	}
-	other := map[string]bool{} // of Go and of the process
+	other := map[string]bool{} // Go runtime and process metrics
 	for name := range w.scrape(w.Nodes()[0].Admin()) {
 		other[name] = true
 	}
@@ -155,7 +160,7 @@ func (w *world) testRules(told told) {
 	}
 }
 
-// expressions are the texts under "expr" and "query", wherever they stand in a dashboard.
+// expressions returns the values of "expr" and "query" anywhere in a dashboard.
 func expressions(node any) (exprs []string) {
 	switch n := node.(type) {
 	case map[string]any:
@@ -202,7 +207,7 @@ func TestRunbooks(t *testing.T) {
 	}
 }
 
-// What the pages for operators point to is there.
+// The links in the operators' pages resolve.
 func TestOperationsLinks(t *testing.T) {
 	pages, err := filepath.Glob("../../docs/operations/*.md")
 	if err != nil || len(pages) < 5 {

@@ -25,7 +25,7 @@ func TestPlan(t *testing.T) {
 		!strings.Contains(got.stdout, "docs/performance.md") {
 		t.Errorf("%s; explained as\n%s", got.stderr, got.stdout)
 	}
-	// The variable of a flag counts, the command line more.
+	// An environment variable sets a flag, and the command line overrides it.
 	got = shell(t, map[string]string{"SHORTLINE_EVENTS_PER_DAY": "864000", "SHORTLINE_PEAK": "9"},
 		"", "plan", "--peak", "4", "-o", "json")
 	var p plan.Plan

@@ -15,8 +15,8 @@ import (
 	"github.com/shortline/shortline/regions"
 )
 
-// TestPlanetBreaks does to three regions what takes networks or disks of their own, each under a load that is accounted for. After each the
-// regions come to rest by themselves. What is drawn at random is TestChaos.
+// TestPlanetBreaks injects the faults that need separate networks or disks into three regions. Each fault runs under a
+// load whose writes are verified, and the regions must then recover by themselves. TestChaos covers random faults.
 func TestPlanetBreaks(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts three regions")
@@ -32,7 +32,8 @@ func TestPlanetBreaks(t *testing.T) {
 		{"the primary is not heard", func(c *chaos, l *steadyLoad) { c.testOneWay(l, true) }, false},
 		{"the primary hears nobody", func(c *chaos, l *steadyLoad) { c.testOneWay(l, false) }, true},
 		{"PostgreSQL of the primary stands still", (*chaos).testFrozenServer, false},
-		{"the raft leader stands still", (*chaos).testFrozenLeader, true}, // a machine without time to spare lets the lease lapse by itself
+		// On an overloaded machine the lease expires even without this fault.
+		{"the raft leader stands still", (*chaos).testFrozenLeader, true},
 		{"the disk of the primary is full", (*chaos).testFullDisk, true},
 	} {
 		t.Run(part.name, func(t *testing.T) {
@@ -43,7 +44,7 @@ func TestPlanetBreaks(t *testing.T) {
 			c.rest()
 			c.zero(c.Region(c.Primary()).Nodes[0])
 			loaded := *c.world
-			loaded.stores = w.stores[1:] // the first is for what a test writes itself
+			loaded.stores = w.stores[1:] // the first store is for the test's own writes
 			l := loaded.load(w.Nodes(), true)
 			c.eventually("writes are acknowledged", func() bool { return l.count() > 30 })
 			part.test(c, l)
@@ -55,7 +56,7 @@ func TestPlanetBreaks(t *testing.T) {
 	}
 }
 
-// moves waits until another region than old takes writes, and acknowledges them.
+// moves waits until a region other than old takes and acknowledges writes.
 func (c *chaos) moves(old regions.ID, l *steadyLoad) {
 	c.Helper()
 	c.within(time.Minute, "another region than "+string(old)+" takes writes", func(v regions.Cluster) bool {
@@ -65,7 +66,7 @@ func (c *chaos) moves(old regions.ID, l *steadyLoad) {
 	c.eventually("writes go on", func() bool { return l.count() > before+30 })
 }
 
-// acknowledged is how many of some writes at a node are acknowledged within a time.
+// acknowledged sends some writes to a node and returns how many are acknowledged in time.
 func (c *chaos) acknowledged(n *planet.Node, within time.Duration) int64 {
 	ctx, cancel := context.WithTimeout(c.Context(), within)
 	defer cancel()
@@ -83,7 +84,7 @@ func (c *chaos) acknowledged(n *planet.Node, within time.Duration) int64 {
 	return done.Load()
 }
 
-// strong reads a store as it is now, at a node.
+// strong does a strong read of a store at a node.
 func (c *chaos) strong(n *planet.Node, within time.Duration) error {
 	ctx, cancel := context.WithTimeout(c.Context(), within)
 	defer cancel()
@@ -91,8 +92,9 @@ func (c *chaos) strong(n *planet.Node, within time.Duration) error {
 	return err
 }
 
-// Nothing gets from or to the primary region: another takes over, the cut-off side acknowledges nothing any more nor says what is so now, and once
-// the network is whole it follows by itself, held, after it has saved what only it had.
+// The primary region is cut off in both directions, and another region takes over. The isolated region stops
+// acknowledging writes and answering strong reads. When the network heals, it saves its unreplicated writes and becomes
+// a held standby by itself.
 func (c *chaos) testCutOff(l *steadyLoad) {
 	old := c.Region(c.Primary())
 	if n := c.acknowledged(old.Nodes[0], time.Minute); n != 4 {
@@ -116,7 +118,7 @@ func (c *chaos) testCutOff(l *steadyLoad) {
 	}
 }
 
-// One direction is cut: either nobody hears the primary region, or it hears nobody. Then there is still one writer.
+// Traffic is cut in one direction, either from or to the primary region. There is still only one writer.
 func (c *chaos) testOneWay(_ *steadyLoad, mute bool) {
 	primary := c.Primary()
 	for _, r := range c.Regions() {
@@ -134,7 +136,8 @@ func (c *chaos) testOneWay(_ *steadyLoad, mute bool) {
 	c.check(c.Mend())
 }
 
-// All of the primary's PostgreSQL stands still, its nodes do not; when it goes on it believes that it is the primary.
+// The primary's whole PostgreSQL is frozen while its nodes keep running. When it resumes, it believes that it is still
+// the primary.
 func (c *chaos) testFrozenServer(l *steadyLoad) {
 	old := c.Region(c.Primary())
 	c.check(old.Postgres.FreezeServer())
@@ -142,7 +145,7 @@ func (c *chaos) testFrozenServer(l *steadyLoad) {
 	c.check(old.Postgres.ThawServer())
 }
 
-// A frozen leader of the control plane makes no failover, whatever else it does.
+// Freezing the control plane's leader must not cause a failover.
 func (c *chaos) testFrozenLeader(l *steadyLoad) {
 	v, _ := c.view()
 	leader := c.nodeCalled(v.Leader)
@@ -153,7 +156,7 @@ func (c *chaos) testFrozenLeader(l *steadyLoad) {
 	c.within(time.Minute, "another leads", func(n regions.Cluster) bool { return n.Leader != v.Leader })
 	before := l.count()
 	c.eventually("writes go on", func() bool { return l.count() > before+30 })
-	time.Sleep(7 * time.Second) // past what a leader that hears nothing suspects
+	time.Sleep(7 * time.Second) // long enough for a leader that hears nothing to suspect a failure
 	c.check(leader.Resume())
 	c.rest()
 	if n, _ := c.view(); n.PrimaryEpoch != v.PrimaryEpoch {
@@ -172,7 +175,7 @@ func (c *chaos) nodeCalled(name string) *planet.Node {
 	return nil
 }
 
-// readyz is what a process says of its readiness.
+// readyz returns a process's readiness response.
 func (c *chaos) readyz(base string) string {
 	res, err := c.http.Get(base + "/readyz")
 	if err != nil {
@@ -183,8 +186,8 @@ func (c *chaos) readyz(base string) string {
 	return string(text)
 }
 
-// There is no room for a row, and then none for the log: the first is a refusal that says so, the second another primary. Both end when there is
-// room.
+// The disk fills up twice. With no room for a row, writes are refused with that reason. With no room for the WAL,
+// another region becomes primary. The region recovers both times once there is room.
 func (c *chaos) testFullDisk(l *steadyLoad) {
 	old := c.Region(c.Primary())
 	c.check(old.Postgres.Fill())
@@ -200,7 +203,7 @@ func (c *chaos) testFullDisk(l *steadyLoad) {
 	c.eventually("writes go on", func() bool { return l.count() > before+30 })
 
 	c.check(old.Postgres.Fill())
-	c.eventually("the server does not go on", func() bool { // its log needs a new file
+	c.eventually("the server does not go on", func() bool { // its WAL needs a new file
 		_, err := old.Postgres.Rows(c.deadline(), "shortline", "SELECT pg_switch_wal()")
 		return err != nil
 	})

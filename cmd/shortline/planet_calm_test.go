@@ -11,8 +11,8 @@ import (
 	"github.com/shortline/shortline/regions"
 )
 
-// TestPlanetStaysCalm holds that nothing fails over that has not failed: for SHORTLINE_TEST_CALM (15m) all processors have more to do than they
-// can, and one in a hundred of gossip's packets between regions is lost.
+// TestPlanetStaysCalm checks that there is no failover without a failure. For SHORTLINE_TEST_CALM (15m), all processors
+// are overloaded and one in a hundred gossip packets between regions is lost.
 func TestPlanetStaysCalm(t *testing.T) {
 	length, err := time.ParseDuration(os.Getenv("SHORTLINE_TEST_CALM"))
 	if err != nil {

@@ -20,9 +20,9 @@ import (
 	"github.com/shortline/shortline/regions"
 )
 
-// TestChaos is `make chaos`: for SHORTLINE_CHAOS it does to a planet whatever SHORTLINE_CHAOS_SEED says, one fault or two at a time, under a
-// load that is accounted for. After each the regions have to come to rest by themselves; then an operator says that the region that failed is
-// well.
+// TestChaos is `make chaos`. For the duration SHORTLINE_CHAOS it injects faults drawn from SHORTLINE_CHAOS_SEED, one or
+// two at a time, under a load whose writes are verified. The regions must recover by themselves each time. The test
+// then acts as the operator and declares the failed region healthy.
 func TestChaos(t *testing.T) {
 	length, err := time.ParseDuration(os.Getenv("SHORTLINE_CHAOS"))
 	if err != nil {
@@ -66,7 +66,7 @@ func TestChaos(t *testing.T) {
 	c.end(l)
 }
 
-// end ends the load, and holds what all parts have against what was acknowledged.
+// end stops the load, and checks the data in all components against the acknowledged writes.
 func (c *chaos) end(l *steadyLoad) {
 	c.Helper()
 	l.settle("chaos")
@@ -76,50 +76,50 @@ func (c *chaos) end(l *steadyLoad) {
 	}
 }
 
-// chaos is a world to which things happen.
+// chaos is a world into which faults are injected.
 type chaos struct {
 	*world
 	rng   *rand.Rand
 	log   io.Writer
 	began time.Time
-	// starts are processes that are starting.
+	// starts tracks the processes that are starting.
 	starts sync.WaitGroup
 }
 
-// say prints a line where it is seen at once, and among what the parts say.
+// say prints a line immediately, and also adds it to the processes' log.
 func (c *chaos) say(format string, args ...any) {
 	text := fmt.Sprintf("%6.1f s  %s", time.Since(c.began).Seconds(), fmt.Sprintf(format, args...))
 	c.Log(text)
 	fmt.Fprintf(c.log, "chaos | %s\n", text)
 }
 
-// mishap is one thing that goes wrong. begin does it, and returns what it was done to and how to mend it.
+// mishap is one fault. begin injects it, and returns its target and a function that repairs it.
 type mishap struct {
 	name  string
 	begin func(c *chaos, at scene) (what string, mend func() error, err error)
 	takes loss
 }
 
-// loss is what a mishap takes from a region's database for good.
+// loss is the data that a mishap permanently removes from a region's database.
 type loss uint8
 
 const (
 	noLoss  loss = iota
-	allLoss      // of its data: the region knows that, so that only a second loss may cost acknowledged writes
-	newLoss      // of its newest data: it does not know what it has confirmed, so that the others have to be well
+	allLoss      // all data; the region knows it, so only a second loss can cost acknowledged writes
+	newLoss      // the newest data; the region forgets what it confirmed, so the others must be healthy
 )
 
-// excludes tells whether nobody promises anything where both happen at once.
+// excludes reports whether the two mishaps together are beyond what the system promises to survive.
 func (m mishap) excludes(other mishap) bool {
 	return m.takes == newLoss || other.takes == newLoss || m.takes == allLoss && other.takes == allLoss
 }
 
-// scene is whom a mishap may befall: drawn from the seed, as far as the roles of regions allow.
+// scene holds the possible targets of a mishap. They are drawn from the seed, as far as the regions' roles allow.
 type scene struct {
 	primary  *planet.Region
-	standbys []*planet.Region // in an order that is drawn
+	standbys []*planet.Region // in random order
 	leader   *planet.Node     // of the control plane; nil if it is not known
-	node     int              // of a region
+	node     int              // index within a region
 	coin     bool
 }
 
@@ -185,7 +185,7 @@ func mishaps() []mishap {
 			return ways
 		}
 	}
-	half := func(of func(scene) [][2]regions.ID) func(scene) [][2]regions.ID { // one direction of each
+	half := func(of func(scene) [][2]regions.ID) func(scene) [][2]regions.ID { // one direction of each link
 		return func(s scene) (ways [][2]regions.ID) {
 			for i, way := range of(s) {
 				if (i%2 == 0) == s.coin {
@@ -242,7 +242,7 @@ func mishaps() []mishap {
 			_, err := c.client(s.nodeOf(s.standbys[1]), nil).AdminPost(c.deadline(),
 				"switchover", map[string]any{"to": s.standbys[0].ID, "reason": "chaos"}, &answer)
 			what := "to " + string(s.standbys[0].ID)
-			if err != nil { // with something else going on, a refusal is in order
+			if err != nil { // a refusal is acceptable during another fault
 				what += ": " + err.Error()
 			}
 			return what, func() error { return nil }, nil
@@ -296,12 +296,13 @@ type startable interface {
 	Start(context.Context) error
 }
 
-// revive starts what does not run, again and again where it ends, as a service manager does. It need not be ready: with something else wrong it may
-// have to wait for that.
+// revive starts a stopped process, and restarts it if it exits, as a service manager does. The process need not become
+// ready, because it may have to wait until another fault is repaired.
 func (c *chaos) revive(p startable) error {
-	for end := time.Now().Add(10 * time.Second); p.Running() && time.Now().Before(end); time.Sleep(time.Millisecond) { // it is ending
+	// The process may still be exiting.
+	for end := time.Now().Add(10 * time.Second); p.Running() && time.Now().Before(end); time.Sleep(time.Millisecond) {
 	}
-	if p.Running() { // somebody else's mending was quicker
+	if p.Running() { // another repair has started it
 		return nil
 	}
 	c.starts.Go(func() {
@@ -319,7 +320,7 @@ func (c *chaos) revive(p startable) error {
 	return nil
 }
 
-// step does one thing, or two, and waits until all is well again.
+// step injects one or two faults and waits for recovery.
 func (c *chaos) step(n int, l *steadyLoad) {
 	all := mishaps()
 	kinds, holds := []int{c.rng.IntN(len(all))}, []time.Duration{c.between(1, 12)}
@@ -351,7 +352,7 @@ func (c *chaos) step(n int, l *steadyLoad) {
 	}
 	for i, mend := range mends {
 		time.Sleep(time.Until(ends[i]))
-		if err := mend(); err != nil { // what was frozen has been killed meanwhile: whether all is well again is seen below
+		if err := mend(); err != nil { // a frozen process was killed meanwhile; recovery is checked below
 			c.say("step %d: mending: %v", n, err)
 		}
 	}
@@ -374,7 +375,7 @@ func (c *chaos) between(from, to float64) time.Duration {
 	return time.Duration((from + c.rng.Float64()*(to-from)) * float64(time.Second))
 }
 
-// scene draws from the seed, the same number of times whatever it finds.
+// scene draws a scene. It always uses the same amount of random numbers, whatever the cluster's state.
 func (c *chaos) scene() scene {
 	s := scene{node: c.rng.IntN(1 << 20), coin: c.rng.IntN(2) == 0}
 	order := c.rng.Perm(len(c.Regions()))
@@ -396,7 +397,8 @@ func (c *chaos) scene() scene {
 	return s
 }
 
-// view is what the leader of the control plane with the newest epoch says, false where nobody speaks for it.
+// view returns the cluster as seen by the control plane's leader with the newest epoch. ok is false if no node answers
+// for a leader.
 func (w *world) view() (best regions.Cluster, ok bool) {
 	var mu sync.Mutex
 	var all sync.WaitGroup
@@ -419,7 +421,8 @@ func (w *world) view() (best regions.Cluster, ok bool) {
 	return best, ok
 }
 
-// rest waits until the regions are well by themselves, does then what is an operator's, and returns how long the first took.
+// rest waits until the regions recover by themselves, and returns how long that took. It also does the operator's steps
+// afterwards.
 func (c *chaos) rest() time.Duration {
 	c.Helper()
 	began := time.Now()
@@ -427,7 +430,7 @@ func (c *chaos) rest() time.Duration {
 	c.within(3*time.Minute, "the regions are well again", func(v regions.Cluster) bool { return well(v, false) })
 	took := time.Since(began)
 	c.within(3*time.Minute, "all regions confirm writes", func(v regions.Cluster) bool {
-		if well(v, false) { // it may fail over only now for what was before
+		if well(v, false) { // an earlier fault may still cause a late failover
 			c.operate(v)
 		}
 		return well(v, true) && c.Primary() == v.Primary
@@ -436,7 +439,7 @@ func (c *chaos) rest() time.Duration {
 	return took
 }
 
-// operate does what is left to an operator after a failover. A refusal is asked again.
+// operate does the operator's steps after a failover. A refused step is retried.
 func (c *chaos) operate(v regions.Cluster) {
 	var verbs []string
 	for _, r := range v.Regions {
@@ -456,7 +459,8 @@ func (c *chaos) operate(v regions.Cluster) {
 	}
 }
 
-// well tells whether writes are confirmed by a standby and all standbys follow; with all, whether all confirm and none is held.
+// well reports whether a standby confirms writes and all standbys follow. With all, every standby must also confirm,
+// and none may be held.
 func well(v regions.Cluster, all bool) bool {
 	standbys := 0
 	for _, r := range v.Regions {

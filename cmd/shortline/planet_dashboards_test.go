@@ -23,8 +23,8 @@ var (
 	listensAt   = regexp.MustCompile(`msg="Listening on" address=(\S+)`)
 )
 
-// testDashboards has Prometheus, set up as deploy/prometheus has it but that it looks every second, scrape the planet and answer each query
-// of each dashboard: all give series, but for those of rareMetrics.
+// testDashboards makes Prometheus scrape the planet, configured as in deploy/prometheus but once a second. Every query
+// of every dashboard must return series, except for those on rareMetrics.
 func (w *world) testDashboards(told) {
 	program, err := exec.LookPath("prometheus")
 	if err != nil {
@@ -35,7 +35,7 @@ func (w *world) testDashboards(told) {
 		w.Skip("no prometheus")
 	}
 	base := w.prometheus(program)
-	open := map[string]string{} // what is still to be answered, by the dashboard's query
+	open := map[string]string{} // queries without a result yet, by the dashboard's query
 	boards, err := filepath.Glob(filepath.Join(deployFolder, "grafana", "*.json"))
 	w.check(err)
 	for _, path := range boards {
@@ -46,8 +46,8 @@ func (w *world) testDashboards(told) {
 		for _, expr := range expressions(board) {
 			rare := slices.ContainsFunc([]string{"shortline_forecast_error_people",
 				"shortline_forecast_band_coverage_ratio"}, func(m string) bool { return strings.Contains(expr, m) })
-			if expr != "prometheus" && !rare { // the source of data, which is a variable
-				query := strings.TrimSuffix(expr, " == 1") // that what it marks is the case is another matter
+			if expr != "prometheus" && !rare { // "prometheus" is the data source variable
+				query := strings.TrimSuffix(expr, " == 1") // the series must exist, but the condition need not hold
 				if m := labelValues.FindStringSubmatch(expr); m != nil {
 					query = m[1]
 				}
@@ -89,7 +89,7 @@ func (w *world) testDashboards(told) {
 	w.Logf("%d of %d queries gave series", all-len(open), all)
 }
 
-// somethingHappens is a little of what users do, some of it wrong, in every region.
+// somethingHappens sends a few typical requests to every region, including invalid ones.
 func (w *world) somethingHappens() {
 	for _, n := range w.Nodes() {
 		w.setQueue(n, new(client.Session), w.stores[0], int(time.Now().UnixMilli()%100))
@@ -101,7 +101,7 @@ func (w *world) somethingHappens() {
 	}
 }
 
-// prometheus starts one that scrapes the planet, and returns its base URL.
+// prometheus starts a Prometheus that scrapes the planet, and returns its base URL.
 func (w *world) prometheus(program string) string {
 	dir := w.TempDir()
 	for _, name := range []string{"prometheus.yml", "rules.yml", "alerts.yml"} {

@@ -22,10 +22,10 @@ import (
 	"github.com/shortline/shortline/regions"
 )
 
-// What comes on the days after a failure.
+// These tests cover what happens in the days after a failure.
 
-// After a failover one standby answers and cannot follow the new primary. Writes go on as soon as the old primary is back, without an operator, and
-// its place is the other one's again when that is well.
+// After a failover, one standby is reachable but cannot follow the new primary. Writes resume without an operator as
+// soon as the old primary is back. When the standby recovers, it replaces the old primary in the sync set.
 func TestPlanetIsNotHeldUpByOneStandby(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts three regions")
@@ -33,7 +33,7 @@ func TestPlanetIsNotHeldUpByOneStandby(t *testing.T) {
 	w := startWorld(t, 1, planet.Options{Nodes: 1})
 	w.eventually("both standbys confirm writes", func() bool { return w.durable() && len(w.syncSet()) == 2 })
 	for _, id := range []regions.ID{"eu-west", "ap-southeast"} {
-		w.sql(id, "SELECT pg_wal_replay_pause()") // which a promotion ends
+		w.sql(id, "SELECT pg_wal_replay_pause()") // a promotion ends the pause
 	}
 	w.dies("us-east")
 	w.eventually("another region is primary", func() bool { return w.Primary() != "us-east" })
@@ -54,7 +54,7 @@ func TestPlanetIsNotHeldUpByOneStandby(t *testing.T) {
 	w.setQueue(w.Region(w.Primary()).Nodes[0], new(client.Session), w.stores[0], 3)
 }
 
-// sql asks the database of a region.
+// sql queries the database of a region.
 func (w *world) sql(id regions.ID, sql string) [][]string {
 	w.Helper()
 	rows, err := w.Region(id).Postgres.Rows(w.deadline(), "shortline", sql)
@@ -62,7 +62,8 @@ func (w *world) sql(id regions.ID, sql string) [][]string {
 	return rows
 }
 
-// The primary region dies while nothing happens by itself. Of the two that are left an operator names the one that lines up behind the other.
+// The primary region dies while automatic failover is paused. One of the two standbys lines up behind the other, and
+// the operator names that one as the new primary.
 func TestPlanetFailsOverToWhoIsNamed(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts three regions")
@@ -93,7 +94,7 @@ func TestPlanetFailsOverToWhoIsNamed(t *testing.T) {
 	w.setQueue(w.Region(named).Nodes[0], new(client.Session), w.stores[0], 2)
 }
 
-// A standby is away until the primary has thrown away the log that it needs. It is copied anew by itself.
+// A standby is down until the primary has removed the WAL that it needs. It is then rebuilt automatically.
 func TestPlanetCopiesAStandbyWithoutLog(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts two regions")
@@ -116,15 +117,16 @@ func TestPlanetCopiesAStandbyWithoutLog(t *testing.T) {
 	})
 	w.check(away.Start(w.deadline()))
 	two := 2
-	w.eventually("eu-west confirms writes again", func() bool { // a write shows it: one that asks for its log in vain seems to stream for a moment too
+	// Only a write proves it. A standby that asks for missing WAL also seems to stream for a moment.
+	w.eventually("eu-west confirms writes again", func() bool {
 		_, err := w.client(w.Region("eu-west").Nodes[0], new(client.Session)).SetQueue(w.deadline(),
 			shortline.QueueUpdate{ID: w.stores[0], Length: &two}, client.WriteOptions{})
 		return err == nil && slices.Equal(w.syncSet(), []regions.ID{"eu-west"}) && w.durable() && w.follows("eu-west")
 	})
 }
 
-// After the primary has moved, regions lose their disks and are started with the settings that they always had: --db-init, and --db-init-from the region
-// that was the first primary and is away.
+// After the primary has moved, regions lose their disks and restart with their original settings. These are --db-init,
+// and a --db-init-from that names the first primary, which is down.
 func TestPlanetRegionsLoseTheirDisks(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts three regions")
@@ -149,8 +151,8 @@ func TestPlanetRegionsLoseTheirDisks(t *testing.T) {
 	w.setQueue(w.Region("us-east").Nodes[0], new(client.Session), w.stores[0], 3)
 }
 
-// The primary's database is put back to an older copy and started again before anybody takes its place. Its standbys know more: it acknowledges nothing,
-// one of them takes over, and it is copied anew.
+// The primary's database is reverted to an older copy and restarted before any failover. Its standbys are ahead of it,
+// so it acknowledges nothing. A standby takes over, and the old primary is rebuilt.
 func TestPlanetPrimaryIsPutBack(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts three regions")
@@ -158,11 +160,11 @@ func TestPlanetPrimaryIsPutBack(t *testing.T) {
 	w := startWorld(t, 8, planet.Options{Nodes: 1})
 	c := &chaos{world: w, log: w.out, began: time.Now()}
 	c.rest()
-	w.switchTo("eu-west") // whose log begins with the copy then, and not with its timeline
+	w.switchTo("eu-west") // so the primary's WAL will begin at the copy, not at the start of its timeline
 	c.rest()
 	w.zero(w.Nodes()[0])
 	l := w.load(w.Nodes(), true)
-	w.verb("pause") // or a standby could be quicker than the start
+	w.verb("pause") // or a standby could take over before the restart
 	_, mend, err := c.revert(scene{primary: w.Region("eu-west"), coin: true})
 	w.check(err)
 	w.check(mend())
@@ -179,7 +181,8 @@ func TestPlanetPrimaryIsPutBack(t *testing.T) {
 	}
 }
 
-// lateMishaps are those of the days after: what is lost, full, put back or stopped by hand. They befall planets with file systems of their own.
+// lateMishaps are the faults of the days after a failure: something is lost, full, reverted or stopped by hand. They
+// need a planet with its own file systems.
 func lateMishaps() []mishap {
 	mend := func() error { return nil }
 	return []mishap{
@@ -223,7 +226,8 @@ func lateMishaps() []mishap {
 	}
 }
 
-// revert puts a region's database back to a copy: the first time to one that is made now, later to what it was when that last happened.
+// revert replaces a region's database with an older copy. The first call makes the copy. A later call goes back to the
+// state at the previous call.
 func (c *chaos) revert(s scene) (string, func() error, error) {
 	r := s.any()
 	switch err := r.Postgres.Backup(c.deadline(), r.Postgres); {
@@ -236,7 +240,7 @@ func (c *chaos) revert(s scene) (string, func() error, error) {
 	return string(r.ID), func() error { return c.revive(r.Postgres) }, r.Postgres.Revert()
 }
 
-// more tells whether that many writes have come to a region's database since.
+// more returns a function that reports whether a region's database has received that many writes since this call.
 func (c *chaos) more(r *planet.Region, writes int) func() bool {
 	const written = "SELECT sum(length) FROM shortline.queues"
 	count := func() int {
@@ -251,7 +255,7 @@ func (c *chaos) more(r *planet.Region, writes int) func() bool {
 	return func() bool { return count() >= before+writes }
 }
 
-// loseSlot drops the slot that a region has at the primary, and has the primary throw away the log that comes next.
+// loseSlot drops a standby's replication slot at the primary, and makes the primary remove the WAL that follows.
 func (c *chaos) loseSlot(primary, standby *planet.Region) error {
 	slot := "slot_name = '" + strings.ReplaceAll(string(standby.ID), "-", "_") + "'"
 	for end := time.Now().Add(10 * time.Second); ; {
@@ -262,7 +266,7 @@ func (c *chaos) loseSlot(primary, standby *planet.Region) error {
 		if err == nil && len(rows) == 0 {
 			break
 		}
-		if time.Now().After(end) { // the standby was quicker each time, or nobody answers
+		if time.Now().After(end) { // the standby was quicker each time, or the database does not answer
 			return errors.Join(errors.New("the slot is still there"), failed, err)
 		}
 	}
@@ -272,7 +276,7 @@ func (c *chaos) loseSlot(primary, standby *planet.Region) error {
 	return err
 }
 
-// query runs some SQL at a region's database, and returns what the last gives.
+// query runs SQL statements on a region's database, and returns the rows of the last one.
 func (c *chaos) query(r *planet.Region, all ...string) (rows [][]string, err error) {
 	ctx, cancel := context.WithTimeout(c.Context(), 10*time.Second)
 	defer cancel()
@@ -284,7 +288,7 @@ func (c *chaos) query(r *planet.Region, all ...string) (rows [][]string, err err
 	return rows, nil
 }
 
-// insist runs SQL at a region's database once that takes it, which may have to wait for something else that is wrong.
+// insist retries SQL on a region's database until it succeeds. It may have to wait for another fault to end.
 func (c *chaos) insist(r *planet.Region, sql string) error {
 	c.starts.Go(func() {
 		var err error
@@ -298,7 +302,8 @@ func (c *chaos) insist(r *planet.Region, sql string) error {
 	return nil
 }
 
-// keepLittleLog has all databases keep no more log than their slots say, so that what comes of months comes of minutes.
+// keepLittleLog makes all databases keep only the WAL that their slots need. Effects that would take months then appear
+// in minutes.
 func (c *chaos) keepLittleLog() {
 	c.Helper()
 	for _, r := range c.Regions() {
@@ -308,7 +313,7 @@ func (c *chaos) keepLittleLog() {
 	}
 }
 
-// replay waits until every standby has replayed what the primary has now. That it streams does not say so.
+// replay waits until every standby has replayed what the primary has now. Streaming alone does not prove that.
 func (c *chaos) replay() {
 	c.Helper()
 	primary := c.Primary()
@@ -345,7 +350,7 @@ func (l *steadyLoad) answers() int {
 	return len(l.acks) + l.refused
 }
 
-// databaseBytes is the size that tests give their databases where they measure a copy; 0 by default.
+// databaseBytes is the database size for tests that measure a copy. It is 0 by default.
 func databaseBytes() int64 {
 	megabytes, _ := strconv.ParseInt(os.Getenv("SHORTLINE_TEST_DATABASE_MB"), 10, 64)
 	return megabytes << 20
@@ -363,7 +368,7 @@ func (c *chaos) grow(bytes int64) {
 	}
 }
 
-// TestPlanetLateMishaps has each of them befall the primary and a standby alone, as TestChaos draws them.
+// TestPlanetLateMishaps injects each late mishap on its own, into the primary and into a standby, as TestChaos would.
 func TestPlanetLateMishaps(t *testing.T) {
 	if !longTests {
 		t.Skip("takes minutes; set SHORTLINE_TEST_LONG=1")

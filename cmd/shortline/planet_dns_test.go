@@ -38,8 +38,9 @@ var dnsCities = []geo.Point{
 
 const dnsZone = "shortline.test"
 
-// TestPlanetDNS asks the name servers of three regions on behalf of clients in fifty cities, before and after one region is drained
-// and another one dies. With SHORTLINE_TEST_LONG=1, on a quiet machine, it holds how long either may be in an answer.
+// TestPlanetDNS queries the name servers of three regions for clients in fifty cities, before and after one region is
+// drained and another dies. With SHORTLINE_TEST_LONG=1 it also checks how long those regions stay in the answers, which
+// needs an idle machine.
 func TestPlanetDNS(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts three regions")
@@ -60,7 +61,7 @@ func TestPlanetDNS(t *testing.T) {
 		servers[n] = w.nameServer(n)
 	}
 
-	// answers tells whether every name server that runs leads every city to the nearest region that is in use.
+	// answers reports whether every running name server sends every city to the nearest region in use.
 	answers := func(used ...*planet.Region) bool {
 		for n, server := range servers {
 			for i, city := range dnsCities {
@@ -115,7 +116,7 @@ func TestPlanetDNS(t *testing.T) {
 	}, us, eu)
 }
 
-// nameServer is where a node answers DNS queries, which it says when it starts.
+// nameServer returns the DNS address that a node logs when it starts.
 func (w *world) nameServer(n *planet.Node) (addr string) {
 	w.Helper()
 	said := regexp.MustCompile(`(?m)^` + regexp.QuoteMeta(n.Name()) + ` +\| .*msg="DNS listens" addr=(\S+)`)
@@ -152,8 +153,8 @@ func citiesGeoIP(t *testing.T) string {
 	return writtenGeoIP(t, db)
 }
 
-// lookUp asks a name server on behalf of a client in a city, as a resolver that tells the client's network does, and returns the one
-// address that it answers; "" for anything else.
+// lookUp queries a name server for a client in a city, like a resolver that sends the client's subnet. It returns the
+// single address in the response, or "" for any other response.
 func (w *world) lookUp(server string, city int) string {
 	w.Helper()
 	name := dnsmessage.MustNewName(dnsZone + ".")
@@ -163,7 +164,7 @@ func (w *world) lookUp(server string, city int) string {
 	w.check(b.StartAdditionals())
 	var opt dnsmessage.ResourceHeader
 	w.check(opt.SetEDNS0(1232, dnsmessage.RCodeSuccess, false))
-	subnet := []byte{0, 1, 24, 0, 20, byte(city), 0} // RFC 7871: family, bits of the network, of the answer, the network
+	subnet := []byte{0, 1, 24, 0, 20, byte(city), 0} // RFC 7871: family, source prefix, scope prefix, network
 	w.check(b.OPTResource(opt, dnsmessage.OPTResource{Options: []dnsmessage.Option{{Code: 8, Data: subnet}}}))
 	query, err := b.Finish()
 	w.check(err)

@@ -18,11 +18,11 @@ import (
 	"github.com/shortline/shortline/replication"
 )
 
-// load writes and reads at some nodes until it is stopped, and keeps what was acknowledged. Each writer adds one to the queue of its own
-// store, with an idempotency key, so that a lost write and one that is applied twice both show in the sum.
+// steadyLoad writes and reads at some nodes until it is stopped, and records what was acknowledged. Each writer adds
+// one to its own store's queue, with an idempotency key. Lost and duplicated writes both show in the sum.
 //
-// A lenient one bears refusals and silence, as nodes that are killed, frozen or cut off make them. Then a write of which the outcome is not
-// known is sent again with its key, elsewhere, until it is known: so every sum is exact at any time.
+// A lenient load tolerates the refusals and timeouts of killed, frozen or isolated nodes. If a write's outcome is
+// unknown, it retries the write elsewhere with the same key until the outcome is known. So every sum is always exact.
 type steadyLoad struct {
 	w       *world
 	nodes   *balancer
@@ -33,24 +33,24 @@ type steadyLoad struct {
 
 	mu      sync.Mutex
 	acked   map[shortline.StoreID]int // guarded by mu
-	unsure  map[shortline.StoreID]int // guarded by mu: writes whose outcome nobody could tell
-	open    []*keyedWrite             // guarded by mu: a lenient load's, at its end
+	unsure  map[shortline.StoreID]int // guarded by mu: writes with an unknown outcome
+	open    []*keyedWrite             // guarded by mu: writes still unresolved when a lenient load ends
 	acks    []epochAck                // guarded by mu
-	failed  []error                   // guarded by mu: what must not be
-	refused int                       // guarded by mu: what a lenient load bears
+	failed  []error                   // guarded by mu: errors that fail the test
+	refused int                       // guarded by mu: refusals that a lenient load tolerated
 	refusal error                     // guarded by mu: the first of them
-	lost    int                       // guarded by mu: sessions that were told that what they saw is lost
+	lost    int                       // guarded by mu: sessions that were told their token is lost
 	reads   int                       // guarded by mu
 	gap     time.Duration             // guarded by mu: the longest time without any acknowledgement
 	last    time.Time                 // guarded by mu
 }
 
-// keyedWrite is one that may be sent more than once.
+// keyedWrite is a write that may be sent more than once.
 type keyedWrite struct {
 	id    shortline.StoreID
 	key   string
-	begun time.Time // the first time
-	tried bool      // its outcome was unknown before
+	begun time.Time // of the first attempt
+	tried bool      // an earlier attempt had an unknown outcome
 }
 
 // epochAck is an acknowledgement, and the epoch that the write belongs to.
@@ -89,7 +89,7 @@ func (l *steadyLoad) write(ctx context.Context, i int, id shortline.StoreID) {
 		k := &keyedWrite{id: id, key: fmt.Sprintf("%d-%s-%d", l.began.UnixNano(), id, n), begun: time.Now()}
 		node := i + n
 		if l.lenient {
-			node = i // or all would wait for the one that does not answer
+			node = i // or all writers would end up waiting for the same unresponsive node
 		}
 		for try := 0; !l.sendTo(node+try, k); try++ {
 			if ctx.Err() != nil {
@@ -104,7 +104,7 @@ func (l *steadyLoad) write(ctx context.Context, i int, id shortline.StoreID) {
 	}
 }
 
-// patience is how long an answer may take: longer than a node holds a write.
+// patience is the request timeout. It is longer than a node holds a write.
 func (l *steadyLoad) patience() time.Duration {
 	if l.lenient {
 		return 13 * time.Second
@@ -119,7 +119,7 @@ func (l *steadyLoad) sendTo(n int, k *keyedWrite) (known bool) {
 	return l.send(node, k)
 }
 
-// send sends a write once. It is false where a lenient load has to ask again what became of it.
+// send sends a write once. It returns false if a lenient load must retry to learn the outcome.
 func (l *steadyLoad) send(n *planet.Node, k *keyedWrite) (known bool) {
 	one, session := 1, new(client.Session)
 	call, cancel := context.WithTimeout(context.WithoutCancel(l.w.Context()), l.patience())
@@ -139,10 +139,10 @@ func (l *steadyLoad) send(n *planet.Node, k *keyedWrite) (known bool) {
 				fmt.Errorf("a write of %s was answered with the token %q: %w", k.id, session.Token(), err))
 		}
 		l.acks = append(l.acks, epochAck{token.Epoch, k.begun, now})
-		if want := l.acked[k.id]; l.lenient && a.Length != want { // nobody else writes it
+		if want := l.acked[k.id]; l.lenient && a.Length != want { // this store has only one writer
 			l.failed = append(l.failed, fmt.Errorf("%s has %d after %d acknowledged writes, says %s (%s)",
 				k.id, a.Length, want, n.Name(), k.key))
-			l.acked[k.id] = a.Length // what follows is held against this
+			l.acked[k.id] = a.Length // check later writes against this length
 		}
 	case l.lenient && !bearable(err):
 		l.failed = append(l.failed, fmt.Errorf("write %s of %s at %s: %w", k.key, k.id, n.Name(), err))
@@ -161,7 +161,7 @@ func (l *steadyLoad) send(n *planet.Node, k *keyedWrite) (known bool) {
 	return true
 }
 
-// refuse counts a refusal; mu is held.
+// refuse counts a refusal. The caller holds mu.
 func (l *steadyLoad) refuse(by *planet.Node, err error) {
 	l.refused++
 	if l.refusal == nil {
@@ -169,25 +169,25 @@ func (l *steadyLoad) refuse(by *planet.Node, err error) {
 	}
 }
 
-// bearable tells whether an error is what faults may do to clients: a refusal that says so, or no answer.
+// bearable reports whether clients may see this error during a fault: an explicit refusal, or no response.
 func bearable(err error) bool {
 	var problem *client.Problem
 	return !errors.As(err, &problem) || problem.Status == http.StatusServiceUnavailable ||
 		problem.Status == http.StatusGatewayTimeout
 }
 
-// starts tells of a refusal whether it is that of a node that has just been started.
+// starts reports whether a refusal comes from a node that has just started.
 func starts(p *client.Problem) bool { return strings.HasSuffix(p.Type, "/not-ready") }
 
-// surelyNot tells of a write that failed whether it certainly was not done. That a connection is refused tells nothing: for a request with a key
-// net/http makes another one by itself.
+// surelyNot reports whether a failed write was certainly not applied. A refused connection proves nothing, because
+// net/http retries a request with an idempotency key on a new connection.
 func surelyNot(err error) bool {
 	var problem *client.Problem
 	return errors.As(err, &problem) && problem.Status == http.StatusServiceUnavailable
 }
 
 func (l *steadyLoad) read(ctx context.Context, i int) {
-	var session *client.Session // every other reader has one
+	var session *client.Session // every second reader has a session
 	if i%2 == 0 {
 		session = new(client.Session)
 	}
@@ -240,7 +240,7 @@ func (l *steadyLoad) count() (n int) {
 	return n
 }
 
-// twoWriters tells where a write was begun after a later epoch had acknowledged one, and was acknowledged itself.
+// twoWriters finds writes that an epoch acknowledged although they began after a later epoch's first acknowledgement.
 func (l *steadyLoad) twoWriters() (faults []string) {
 	first := map[uint64]time.Time{}
 	for _, a := range l.acks {
@@ -260,8 +260,8 @@ func (l *steadyLoad) twoWriters() (faults []string) {
 	return faults
 }
 
-// settle ends the load and holds what was acknowledged against what the primary has: nothing lost, nothing twice, one writer at a time, no request
-// failed.
+// settle stops the load and checks the acknowledged writes against the primary. No write may be lost or applied twice,
+// only one primary may write at a time, and no request may have failed.
 func (l *steadyLoad) settle(what string) {
 	l.w.Helper()
 	l.end()
@@ -295,7 +295,7 @@ func (l *steadyLoad) settle(what string) {
 		len(l.failed), l.refused, l.refusal, l.lost, l.gap.Round(time.Millisecond))
 }
 
-// zero sets all queues to nothing.
+// zero sets all queues to length 0.
 func (w *world) zero(n *planet.Node) {
 	zero := 0
 	for _, id := range w.stores {
@@ -305,7 +305,8 @@ func (w *world) zero(n *planet.Node) {
 	}
 }
 
-// Nobody notices but by a pause: an operator moves the primary, then the new primary's region dies with all its processes, and comes back.
+// An operator moves the primary. Then all processes of the new primary's region die, and come back. Clients notice only
+// a pause.
 func TestPlanetMovesThePrimary(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts three regions")
@@ -352,7 +353,7 @@ func TestPlanetMovesThePrimary(t *testing.T) {
 	})
 }
 
-// cluster is what an operator sees.
+// cluster returns the cluster as an operator sees it.
 func (w *world) cluster() (c regions.Cluster, err error) {
 	for _, n := range w.Nodes() {
 		if !n.Running() {
@@ -365,13 +366,13 @@ func (w *world) cluster() (c regions.Cluster, err error) {
 	return c, err
 }
 
-// durable tells whether every write is confirmed by a standby, and nothing is under way.
+// durable reports whether a standby confirms every write and no operation is in progress.
 func (w *world) durable() bool {
 	c, err := w.cluster()
 	return err == nil && c.Durability.Mode == regions.Quorum && c.Operation == nil
 }
 
-// held tells whether a region is there again after a failover from it.
+// held reports whether a failed region is back and held.
 func (w *world) held(id regions.ID) bool {
 	c, err := w.cluster()
 	return err == nil && slices.ContainsFunc(c.Regions, func(r regions.ClusterRegion) bool {
@@ -379,7 +380,7 @@ func (w *world) held(id regions.ID) bool {
 	})
 }
 
-// follows tells whether a region's database streams from the primary's.
+// follows reports whether a region's database streams from the primary's.
 func (w *world) follows(id regions.ID) bool {
 	rows, err := w.Region(id).Postgres.Rows(w.deadline(), "shortline", "SELECT status FROM pg_stat_wal_receiver")
 	return err == nil && len(rows) == 1 && rows[0][0] == "streaming"

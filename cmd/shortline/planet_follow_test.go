@@ -21,7 +21,7 @@ type follower struct {
 	events chan liveQueue
 }
 
-// liveQueue is what live says of a store.
+// liveQueue is a live update of a store.
 type liveQueue struct {
 	ID     shortline.StoreID `json:"id"`
 	Length *int              `json:"length"`
@@ -45,7 +45,7 @@ func (w *world) follow(n *planet.Node, stores ...shortline.StoreID) *follower {
 	}
 	f := &follower{node: n, stores: stores, events: make(chan liveQueue, 1000)}
 	lines := bufio.NewScanner(res.Body)
-	next := func() bool { // the data of the next event is in lines
+	next := func() bool { // advances lines to the next event's data
 		for lines.Scan() {
 			if strings.HasPrefix(lines.Text(), "data: ") {
 				return true
@@ -69,8 +69,8 @@ func (w *world) follow(n *planet.Node, stores ...shortline.StoreID) *follower {
 	return f
 }
 
-// lastBefore writes to the first of the followed stores, waits until that is told, and returns what was told of the last one
-// until then; -1: nothing.
+// lastBefore writes to the first followed store and waits for that live update. It returns the last value received for
+// the last followed store until then, or -1 if there was none.
 func (f *follower) lastBefore(w *world, s *client.Session) int {
 	w.Helper()
 	mark := f.stores[0]
@@ -89,13 +89,13 @@ func (f *follower) lastBefore(w *world, s *client.Session) int {
 	return last
 }
 
-// metric is a number that a node tells of itself.
+// metric returns the value of a node's metric.
 func (w *world) metric(n *planet.Node, name string) float64 {
 	w.Helper()
 	return w.tells(n.Admin(), name)
 }
 
-// tells is a number that a node or an agent tells at its admin port.
+// tells returns the value of a metric from the admin port of a node or an agent.
 func (w *world) tells(admin, name string) float64 {
 	w.Helper()
 	res, err := w.http.Get(admin + "/metrics")

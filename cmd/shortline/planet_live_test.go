@@ -13,13 +13,13 @@ import (
 	"github.com/shortline/shortline/internal/planet"
 )
 
-// liveWatcher is what a live client of one node was told.
+// liveWatcher records what a live client of one node received.
 type liveWatcher struct {
 	name    string
-	server  string // it was told by last; guarded by mu, like all below
+	server  string // the latest event's server; guarded by mu, like all below
 	mu      sync.Mutex
 	length  map[shortline.StoreID]int
-	back    []string // what went back
+	back    []string // values that went backwards
 	area    []shortline.StoreID
 	waits   map[time.Time]int // by the time of the report
 	changed int
@@ -37,7 +37,8 @@ func (w *world) watch(n *planet.Node, cfg client.LiveConfig) *liveWatcher {
 			o.back = append(o.back, fmt.Sprintf("%s from %d to %d", q.ID, o.length[q.ID], q.Length))
 		}
 		o.length[q.ID] = q.Length
-		if time.Since(q.UpdatedAt) < 50*time.Second { // later the wait moves to what is usual, and watchers hear of it one after the other
+		// Later the wait drifts towards the usual one, and watchers hear of that at different times.
+		if time.Since(q.UpdatedAt) < 50*time.Second {
 			o.waits[q.UpdatedAt] = q.WaitS
 		}
 	}
@@ -83,10 +84,10 @@ func (o *liveWatcher) look(f func() bool) bool {
 	return f()
 }
 
-// A write in any region is told live in all of them, nothing ever goes back, and all say the same wait of the same report; a store that
-// opens or closes is told to those who follow a place.
+// A write in any region reaches live clients in all regions. No value goes backwards, and all clients get the same wait
+// for the same report. Clients that follow an area hear when a store opens or closes.
 func (w *world) testLive() {
-	id := w.stores[20] // the parts before leave the first ones in a state of their own
+	id := w.stores[20] // earlier subtests have changed the first stores
 	w.setQueue(w.Nodes()[0], new(client.Session), id, 10)
 	var watchers, places []*liveWatcher
 	for _, n := range w.Nodes() {
@@ -106,7 +107,7 @@ func (w *world) testLive() {
 	told(10)
 	const updates = 60
 	session := new(client.Session) // one writer, in all regions
-	for i := range updates {       // three more each time: people must have been served meanwhile, so that a pace is learned
+	for i := range updates {       // Add three each time. People must have been served meanwhile, so a pace is learned.
 		w.setQueue(w.Nodes()[i%len(w.Nodes())], session, id, 10+3*(i+1))
 	}
 	told(10 + 3*updates)
@@ -152,8 +153,8 @@ func (w *world) testLive() {
 	place()
 }
 
-// A live client whose node stops goes on at another one, has the newest value there, and never tells an older value than before, though
-// the new node may be some milliseconds behind the former one.
+// When its node stops, a live client moves to another node and gets the newest value there. It never delivers an older
+// value than before, although the new node may lag by some milliseconds.
 func (w *world) testLiveMoves() {
 	id, node := w.stores[21], w.Region("eu-west").Nodes[1]
 	other := w.Region("us-east").Nodes[0]

@@ -9,8 +9,8 @@ import (
 	"github.com/shortline/shortline/internal/planet"
 )
 
-// Writes that only the old primary had come back into the regions that went on without it, as docs/operations/lost-writes.md says: each once, and
-// none over what was reported since.
+// Writes that only the old primary had are imported into the remaining regions, following
+// docs/operations/lost-writes.md. Each is applied once, and none overwrites a newer report.
 func TestPlanetImportsLostWrites(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts three regions")
@@ -19,7 +19,8 @@ func TestPlanetImportsLostWrites(t *testing.T) {
 	w := startWorld(t, 3, planet.Options{Nodes: 1, Separate: true, Async: true})
 	old := w.Region("us-east")
 	w.zero(old.Nodes[0])
-	w.eventually("both standbys are known to follow", func() bool { return len(w.syncSet()) == 2 }) // else nobody takes over
+	// No standby would take over before this.
+	w.eventually("both standbys are known to follow", func() bool { return len(w.syncSet()) == 2 })
 	for _, r := range w.Regions() {
 		if r != old {
 			w.check(w.Drop(old.ID, r.ID, planet.DatabaseLink))
@@ -29,7 +30,7 @@ func TestPlanetImportsLostWrites(t *testing.T) {
 	w.setQueue(old.Nodes[0], nil, w.stores[1], 7)
 	w.setQueue(old.Nodes[0], nil, w.stores[2], 5)
 	w.check(w.Drop(old.ID, "", planet.Everything))
-	next := old // who is cut off goes on believing that it is the primary
+	next := old // the isolated region still believes that it is the primary
 	w.eventually("another region takes writes", func() bool {
 		v, ok := w.view()
 		next = w.Region(v.Primary)
@@ -76,7 +77,7 @@ func TestPlanetImportsLostWrites(t *testing.T) {
 	if got := importLost(live...); !strings.HasPrefix(got, "restored 0, ") {
 		t.Error("the second time something was restored")
 	}
-	seen := w.keyed(next.Nodes[0], w.stores[0], "till-17") // its client asks again
+	seen := w.keyed(next.Nodes[0], w.stores[0], "till-17") // the client retries
 	for _, n := range w.Nodes() {
 		for i, want := range []int{1, 2, 5} {
 			if got := w.length(n, seen, w.stores[i]); got != want {

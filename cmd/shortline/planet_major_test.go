@@ -15,7 +15,8 @@ import (
 
 // These tests follow docs/operations/postgres-major.md. They need PostgreSQL 15 and 18: see scripts/versions.
 
-// majorPage is the part of the page under some headings. To install is to link the programs into a machine's PATH.
+// majorPage returns the sections of the page under the given headings. Installing is simulated by linking the programs
+// into a machine's PATH.
 func majorPage(next string, at []string, headings ...string) page {
 	return page{name: "postgres-major", headings: headings, at: at,
 		shell: fmt.Sprintf(`PATH="$PATH:%s"; apt() { ln -sfn "%[1]s" "$HOME/machines/$R/installed"; }`, next)}
@@ -36,7 +37,8 @@ func startOldWorld(t *testing.T, o planet.Options) *world {
 		w.Change("", "", "PATH="+os.Getenv("PATH")+":"+filepath.Join(dir, "installed"))
 		w.check(r.Postgres.Restart(w.deadline()))
 	}
-	w.Change("", "", "PATH="+os.Getenv("PATH")+":"+planet.NextPostgres(t)) // none starts again before it has installed
+	// No agent restarts before its region has installed the new version.
+	w.Change("", "", "PATH="+os.Getenv("PATH")+":"+planet.NextPostgres(t))
 	w.eventually("writes are taken", func() bool { return w.writes() == nil })
 	(&chaos{world: w}).grow(databaseBytes())
 	if several {
@@ -51,7 +53,7 @@ func hasMajor(p launch.Postgres, major int) bool {
 	return err == nil
 }
 
-// runsMajor checks which version the servers of all regions are.
+// runsMajor checks the major version of every region's PostgreSQL.
 func (w *world) runsMajor(want int) {
 	w.Helper()
 	for _, r := range w.Regions() {
@@ -68,7 +70,7 @@ func (l *steadyLoad) flows() {
 	l.w.eventually("writes are acknowledged", func() bool { return l.count() > before+50 })
 }
 
-// settleWithSessions is settle where no token may have been lost either.
+// settleWithSessions is like settle, but also checks that no token was lost.
 func (l *steadyLoad) settleWithSessions(what string) {
 	l.w.Helper()
 	l.flows()
@@ -104,7 +106,7 @@ func TestMajorOfOneRegion(t *testing.T) {
 
 	w.check(db.Restart(w.deadline()))
 	w.eventually("writes are taken", func() bool { return w.writes() == nil })
-	w.check(w.Nodes()[0].Restart(w.deadline())) // it looks whether the database is a copy
+	w.check(w.Nodes()[0].Restart(w.deadline())) // at start, a node checks whether the database is a copy
 	if now := deployment(); !slices.Equal(now, was) {
 		t.Errorf("deployment and epoch were %v and are %v", was, now)
 	}
@@ -121,7 +123,7 @@ func TestMajorOfSeveralRegions(t *testing.T) {
 		})
 	}
 	old := w.keyed(eu.Nodes[0], w.stores[0], "in-the-first-epoch")
-	w.moveTo("eu-west") // off the first timeline
+	w.moveTo("eu-west") // leave the first timeline
 	all(w)
 	w.zero(eu.Nodes[0])
 	l := w.load(w.Nodes(), true)
@@ -132,7 +134,7 @@ func TestMajorOfSeveralRegions(t *testing.T) {
 	p.after = map[int]func(*world){6: all, 4: func(w *world) {
 		l.flows()
 		if found, _ := launch.FindPostgres(""); hasMajor(found, 18) {
-			return // no region can be without it on this machine
+			return // on this machine every region already finds version 18
 		}
 		w.eventually("ap-southeast says what it lacks", func() bool {
 			c, err := w.cluster()

@@ -17,14 +17,15 @@ import (
 	"github.com/shortline/shortline/regions"
 )
 
-// bentWay is the way of requests to nodes. Of every ten writes it loses one's answer, or the client of one goes away at some moment while it is
-// under way, so that clients have to ask what became of it; without a header nodes do as if they did not know it.
+// bentWay is a faulty transport to the nodes. It can lose the response to one write in ten, or cancel one in ten at a
+// random moment. The client must then retry to learn the outcome. It can also strip a header, so that nodes behave as
+// if they did not support it.
 type bentWay struct {
 	http.RoundTripper
 	strip       string
 	lose, leave bool
 	n           atomic.Uint64
-	took        atomic.Int64 // the last answer that came, in ns
+	took        atomic.Int64 // latency of the last response, in ns
 }
 
 var errAnswerLost = errors.New("the answer is lost")
@@ -50,14 +51,14 @@ func (b *bentWay) RoundTrip(r *http.Request) (*http.Response, error) {
 	}
 	b.took.Store(int64(time.Since(began)))
 	if b.lose && n == 0 {
-		_, _ = io.Copy(io.Discard, res.Body) // the next one has the connection
+		_, _ = io.Copy(io.Discard, res.Body) // so the connection can be reused
 		_ = res.Body.Close()
 		return nil, errAnswerLost
 	}
 	return res, nil
 }
 
-// bent is a load over a way that is bent.
+// bent starts a load over a faulty transport.
 func (w *world) bent(way *bentWay) *steadyLoad {
 	other := *w
 	client := *w.http
@@ -68,7 +69,7 @@ func (w *world) bent(way *bentWay) *steadyLoad {
 	return other.load(w.Nodes(), true)
 }
 
-// found tells whether the load has found a fault of a kind.
+// found reports whether the load has found a fault of this kind.
 func (l *steadyLoad) found(kind string) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -79,7 +80,7 @@ func (l *steadyLoad) found(kind string) bool {
 	return slices.ContainsFunc(all, func(f string) bool { return strings.Contains(f, kind) })
 }
 
-// The accounting of the tests over a planet finds what it looks for: with a safeguard switched off it reports, with all of them it does not.
+// The checks of the planet tests work. They report a fault when a safeguard is disabled, and none when all are enabled.
 func TestPlanetMutants(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts planets")
@@ -101,7 +102,7 @@ func TestPlanetMutants(t *testing.T) {
 		t.Run(m.name, func(t *testing.T) {
 			w := w.part(t)
 			l := w.bent(m.way)
-			behind := w.Region("eu-west").Postgres // it confirms, and shows nothing new
+			behind := w.Region("eu-west").Postgres // it confirms writes but does not replay them
 			_, err := behind.Rows(w.deadline(), "shortline", "SELECT pg_wal_replay_pause()")
 			w.check(err)
 			if m.finds == "" {
@@ -113,7 +114,7 @@ func TestPlanetMutants(t *testing.T) {
 			} else {
 				w.eventually("it is found", func() bool { return l.found(m.finds) })
 			}
-			w.eventually("it goes on", func() bool { // unless what goes on cancels the question
+			w.eventually("it goes on", func() bool { // the resumed replay may cancel this query
 				_, err := behind.Rows(w.deadline(), "shortline", "SELECT pg_wal_replay_resume()")
 				return err == nil
 			})
@@ -125,7 +126,8 @@ func TestPlanetMutants(t *testing.T) {
 	}
 }
 
-// In async mode the lease is the only fence, and what is acknowledged may be lost: both show. The same without the lease has two writers.
+// The test shows that in async mode acknowledged writes may be lost, and that the lease is the only fence. Without the
+// lease there are two writers.
 func TestPlanetMutantsOfFences(t *testing.T) {
 	if !longTests {
 		t.Skip("starts two planets; set SHORTLINE_TEST_LONG=1")
@@ -153,7 +155,7 @@ func TestPlanetMutantsOfFences(t *testing.T) {
 			w.zero(old.Nodes[0])
 			l := w.load(w.Nodes(), true)
 			w.eventually("writes are acknowledged", func() bool { return l.count() > 30 })
-			// The log of the primary gets to nobody while it goes on acknowledging; then all is cut.
+			// The primary keeps acknowledging while its WAL reaches no standby. Then it is cut off completely.
 			for _, r := range w.Regions() {
 				if r != old {
 					w.check(w.Drop(old.ID, r.ID, planet.DatabaseLink))

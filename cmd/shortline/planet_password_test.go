@@ -10,8 +10,8 @@ import (
 	"github.com/shortline/shortline/regions"
 )
 
-// The password of replication is changed as docs/operations/keys.md says while writes go on, all of which a standby has to confirm.
-// Connections that break meanwhile come back with the new one, and not before.
+// The replication password is changed following docs/operations/keys.md. Writes continue, and a standby must confirm
+// each. Connections that break meanwhile come back only once they have the new password.
 func TestPlanetChangesTheReplicationPassword(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts three regions")
@@ -25,7 +25,7 @@ func TestPlanetChangesTheReplicationPassword(t *testing.T) {
 		before := l.count()
 		w.eventually("writes go on "+when, func() bool { return l.count() > before+30 })
 	}
-	// sender is the process that sends the log to a region's standby, 0 where none does.
+	// sender returns the process that sends WAL to a region's standby, or 0 if there is none.
 	sender := func(id regions.ID) string {
 		rows, err := home.Postgres.Rows(w.deadline(),
 			"shortline", fmt.Sprintf("SELECT coalesce(max(pid), 0) FROM pg_stat_replication WHERE application_name = "+
@@ -61,7 +61,7 @@ func TestPlanetChangesTheReplicationPassword(t *testing.T) {
 	l.settle("the password of replication")
 	w.eventually("both standbys confirm writes", func() bool { return w.durable() && len(w.syncSet()) == 2 })
 
-	// And an agent uses it, to make a standby of the primary that was.
+	// An agent also uses the new password, to make the old primary a standby.
 	w.eventually("the primary moves", func() bool {
 		var answer map[string]any
 		_, err := w.client(home.Nodes[0], nil).AdminPost(w.deadline(),

@@ -13,8 +13,8 @@ import (
 	"github.com/shortline/shortline/regions"
 )
 
-// A standby's database is copied anew with one command, while writes go on: one that works and one that does not
-// start. Where that would leave no standby that has everything, the command says so, and the way that it names works.
+// One command rebuilds a standby's database while writes continue. The test rebuilds a working database and one that
+// does not start. If that would leave no complete standby, the command says so, and its advice works.
 // SHORTLINE_TEST_OLD may name the program of an earlier release, whose agent does not know the command.
 func TestPlanetRebuildsARegion(t *testing.T) {
 	if testing.Short() {

@@ -8,8 +8,8 @@ import (
 	"github.com/shortline/shortline/regions"
 )
 
-// A region is added to a planet that is used, and another is removed, as docs/operations/regions.md says: the new one confirms writes and then
-// takes them, and nothing is lost or applied twice.
+// One region is added and another removed under load, following docs/operations/regions.md. The new region confirms
+// writes and then becomes primary. No write is lost or applied twice.
 func TestPlanetAddsAndRemovesARegion(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts four regions")
@@ -74,13 +74,13 @@ func TestPlanetAddsAndRemovesARegion(t *testing.T) {
 	}
 }
 
-// up is a node that runs, if there is one.
+// up returns a running node, if there is one.
 func (w *world) up() *planet.Node {
 	nodes := w.Nodes()
 	return nodes[max(0, slices.IndexFunc(nodes, (*planet.Node).Running))]
 }
 
-// verb does one of the verbs of an operator.
+// verb runs an operator's command.
 func (w *world) verb(verb string) {
 	w.Helper()
 	_, err := w.client(w.up(), nil).AdminPost(w.deadline(), verb, map[string]any{"reason": "a test"}, nil)
@@ -94,7 +94,7 @@ func (w *world) list() {
 	w.Logf("shortline region list\n%s%s", got.stdout, got.stderr)
 }
 
-// state is whether a region is on, "" for one that is not known.
+// state returns a region's duty, or "" for an unknown region.
 func (w *world) state(id regions.ID) regions.Duty {
 	c, _ := w.cluster()
 	for _, r := range c.Regions {

@@ -20,8 +20,8 @@ import (
 	"github.com/shortline/shortline/replication"
 )
 
-// A backup is restored that was taken before the primary moved: its database is of an older epoch than the control state. Nodes keep
-// their memory's snapshots, and Redis what it has, of the history that is gone.
+// The restored backup was taken before the primary moved, so its epoch is older than the control state's. The nodes'
+// local snapshots and Redis still hold data from the lost history.
 func TestPlanetRestoresABackupOfAnOlderEpoch(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts three regions")
@@ -63,7 +63,9 @@ func TestPlanetRestoresABackupOfAnOlderEpoch(t *testing.T) {
 
 	now := new(client.Session)
 	w.setQueue(eu.Nodes[0], now, w.stores[7], 7)
-	for _, n := range w.Nodes() { // by itself: one that began on a database of the lost history passes sessions on until it has the new one
+	// Read without a session, so that each node answers itself. A node that started on a database of the lost history
+	// relays session reads until it has the new history.
+	for _, n := range w.Nodes() {
 		w.eventually(n.Name()+" shows the new history", func() bool { return w.length(n, nil, w.stores[7]) == 7 })
 	}
 	for _, n := range w.Nodes() {
@@ -89,7 +91,7 @@ func TestPlanetRestoresABackupOfAnOlderEpoch(t *testing.T) {
 		}
 	}
 
-	// What was saved counts once, what was not counts again.
+	// A retry of a write in the backup is not applied again. A retry of a lost write is applied.
 	for i, key := range []string{"was-saved", "after-the-backup", "in-the-next-epoch"} {
 		s := w.keyed(w.Region("ap-southeast").Nodes[0], w.stores[i], key)
 		for _, n := range w.Nodes() {
@@ -98,7 +100,7 @@ func TestPlanetRestoresABackupOfAnOlderEpoch(t *testing.T) {
 			}
 		}
 	}
-	// The same rev as that of the lost name, with another one.
+	// This name gets the same rev as the lost name.
 	w.rename("again", now)
 	w.caughtUp(now)
 	for _, fault := range w.everyCacheIs(w.truth()) {
@@ -106,7 +108,7 @@ func TestPlanetRestoresABackupOfAnOlderEpoch(t *testing.T) {
 	}
 }
 
-// The same page holds for a disk snapshot that was made after the primary moved, so that the first region is a standby by then.
+// The same page works for a disk snapshot taken after the primary moved, when the first region was already a standby.
 func TestPlanetRestoresABackupOfThisEpoch(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts three regions")
@@ -136,7 +138,7 @@ func TestPlanetRestoresABackupOfThisEpoch(t *testing.T) {
 	}
 }
 
-// keyed adds one to a queue under a key, and returns the session of it.
+// keyed adds one to a queue with an idempotency key, and returns the write's session.
 func (w *world) keyed(n *planet.Node, id shortline.StoreID, key string) *client.Session {
 	w.Helper()
 	one, s := 1, new(client.Session)
@@ -152,7 +154,7 @@ func (w *world) rename(to string, s *client.Session) {
 	w.check(err)
 }
 
-// name is what a node calls the store that rename renames.
+// name reads from a node the name of the store that rename changes.
 func (w *world) name(n *planet.Node) string {
 	w.Helper()
 	st, err := w.client(n, new(client.Session)).Store(w.deadline(), w.stores[3], client.ReadOptions{})
@@ -179,25 +181,26 @@ func epochOf(t *testing.T, s *client.Session) uint64 {
 	return token.Epoch
 }
 
-// Two ways to put a backup in the place of the data.
+// Two ways to replace the data with a backup.
 const (
-	// diskSnapshot goes on on the timeline that it had. So standbys of the lost history can connect to it.
+	// diskSnapshot stays on its old timeline, so standbys of the lost history can connect to it.
 	diskSnapshot = "rmdir data; mv backup data"
 	// recoveredCopy begins a timeline of its own, as after pgBackRest.
 	recoveredCopy = diskSnapshot + `
-	printf "restore_command = 'false'\nrecovery_target = 'immediate'\nrecovery_target_action = 'promote'\n" >>data/postgresql.auto.conf
+	printf "restore_command = 'false'\nrecovery_target = 'immediate'\nrecovery_target_action = 'promote'\n" ` +
+		`>>data/postgresql.auto.conf
 	: >data/recovery.signal
 	chown --reference=data data/recovery.signal`
 )
 
-// restoreAt restores the backup of eu-west, which is primary, with the commands of docs/operations/restore.md for several regions.
-// restore stands for pgBackRest.
+// restoreAt restores the backup of the primary, eu-west. It uses the commands for several regions in
+// docs/operations/restore.md. The script restore replaces pgBackRest.
 func (w *world) restoreAt(r *planet.Region, restore string) {
 	w.Helper()
 	w.restoreFrom(r, restore, nil)
 }
 
-// restoreFrom is restoreAt with another way to put the data back, unless that is nil.
+// restoreFrom is like restoreAt, but restores the data with putBack if that is not nil.
 func (w *world) restoreFrom(r *planet.Region, restore string, putBack func()) {
 	w.Helper()
 	text, err := os.ReadFile("../../docs/operations/restore.md")
@@ -238,7 +241,7 @@ func (w *world) restoreFrom(r *planet.Region, restore string, putBack func()) {
 	}
 }
 
-// types runs commands of a page on the machines of a region, and returns what they ask of systemd.
+// types runs a page's commands on the machines of a region, and returns their calls to systemd.
 func (w *world) types(r *planet.Region, commands, restore string) (calls []func(context.Context) error) {
 	w.Helper()
 	db, asked := filepath.Dir(r.Postgres.Data()), filepath.Join(w.TempDir(), "asked")
@@ -272,7 +275,7 @@ pgbackrest() { ` + restore + `; }
 	return calls
 }
 
-// restoreControl makes a region, whose node does not run, go on as the only voter.
+// restoreControl makes a region the only voter. The region's node must be stopped.
 func (w *world) restoreControl(r *planet.Region, more ...string) {
 	w.Helper()
 	args := append([]string{"control", "restore", "--data", nodeFolder(w, r), "--sole-voter", string(r.ID), "--confirm",
@@ -284,7 +287,7 @@ func (w *world) restoreControl(r *planet.Region, more ...string) {
 	}
 }
 
-// forgetControl empties what a region's voter has of the control plane.
+// forgetControl deletes the control state of a region's voter.
 func (w *world) forgetControl(r *planet.Region) {
 	w.Helper()
 	w.check(os.RemoveAll(filepath.Join(nodeFolder(w, r), "control")))
@@ -294,8 +297,8 @@ func nodeFolder(w *world, r *planet.Region) string {
 	return filepath.Join(w.Dir(), string(r.ID), "node-1")
 }
 
-// Two of three regions are lost, the primary one among them: the third goes on alone as docs/operations/control-state.md says, and takes the others in
-// when they are there again.
+// Two of three regions are lost, including the primary. The third continues alone, following
+// docs/operations/control-state.md. The others rejoin when they are back.
 func TestPlanetGoesOnWithASoleVoter(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts three regions")
@@ -337,7 +340,7 @@ func TestPlanetGoesOnWithASoleVoter(t *testing.T) {
 			return w.metric(n, "shortline_control_voters") != 3
 		})
 	})
-	// A restore counts as an operation that was called off, after which nobody takes over by himself for a while.
+	// A restore counts as an aborted operation, which blocks automatic failover for a while.
 	w.eventually("a failover is allowed again", func() bool { return time.Since(restored) > regions.AfterAbort })
 	w.dies("eu-west")
 	w.eventually("another region takes writes", func() bool { return w.Primary() != "eu-west" })

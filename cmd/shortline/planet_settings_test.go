@@ -8,8 +8,8 @@ import (
 	"github.com/shortline/shortline/regions"
 )
 
-// An operator gives every region's PostgreSQL more connections while writes go on. A switchover brings them to the server that was primary. Then the new
-// primary's region dies, and another one takes its place.
+// An operator raises every region's PostgreSQL connection limit while writes continue. A switchover applies it to the
+// old primary. Then the new primary's region dies, and another takes over.
 func TestPlanetChangesSettings(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts three regions")
@@ -62,7 +62,8 @@ func TestPlanetChangesSettings(t *testing.T) {
 
 	w.eventually("both standbys confirm writes", settled)
 	w.zero(w.Nodes()[0])
-	l = w.load(append(w.Region("us-east").Nodes, w.Region("ap-southeast").Nodes...), true) // a busy machine may be slow
+	// The load is lenient, because a busy machine may be slow.
+	l = w.load(append(w.Region("us-east").Nodes, w.Region("ap-southeast").Nodes...), true)
 	w.eventually("writes go on", func() bool { return l.count() > 50 })
 	w.Region("eu-west").Nodes[0].Kill()
 	w.Region("eu-west").Postgres.Kill()

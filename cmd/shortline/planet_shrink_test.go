@@ -8,8 +8,8 @@ import (
 	"github.com/shortline/shortline/regions"
 )
 
-// Two regions and a witness: the primary region dies, the other takes over with the witness' vote, and confirms alone; nothing is
-// lost, and the old one comes back behind it.
+// With two regions and a witness, the primary region dies. The other takes over with the witness's vote, and
+// acknowledges writes without a standby. Nothing is lost, and the old primary returns as a standby.
 func TestPlanetOfTwoRegionsFailsOver(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts two regions")
@@ -35,7 +35,7 @@ func TestPlanetOfTwoRegionsFailsOver(t *testing.T) {
 	})
 }
 
-// A standby is lost: the set of those who confirm writes shrinks by itself, and the primary may be lost after that.
+// When a standby is lost, the sync set shrinks automatically. The planet then survives the loss of the primary.
 func TestPlanetLosesAStandbyThenThePrimary(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts three regions")
@@ -67,7 +67,7 @@ func (w *world) dies(id regions.ID) {
 	r.Postgres.Kill()
 }
 
-// syncSet are the standbys of which any one may have confirmed a write.
+// syncSet returns the sync set. Any one of its standbys may have confirmed a write.
 func (w *world) syncSet() []regions.ID {
 	c, err := w.cluster()
 	if err != nil {

@@ -21,9 +21,9 @@ import (
 
 const huntWriters = 8
 
-// hunt looks for stale reads: writers and readers over all nodes, each a session that goes from node to node, while caches
-// and replicas come and go. A length is number × huntWriters + writer, so that it tells who wrote it and when in the order
-// of that writer; a name is "WRITER.NUMBER".
+// hunt looks for stale reads while caches and replicas fail and return. Each writer and reader is a session that moves
+// between all nodes. A length is number × huntWriters + writer, so it identifies the writer and that writer's sequence
+// number. A name is "WRITER.NUMBER".
 type hunt struct {
 	w       *world
 	readers int
@@ -31,14 +31,14 @@ type hunt struct {
 	number  [huntWriters]atomic.Int64
 
 	writes, reads tally
-	// unknown are the lengths of writes of which nobody told whether they were done. They may come to be at any later time.
+	// unknown holds the lengths of writes with an unknown outcome. They may take effect at any later time.
 	unknown sync.Map
 
 	mu     sync.Mutex
 	faults []string // guarded by mu: the first few
 }
 
-// tally counts calls, and those of them that were not done.
+// tally counts all calls and the refused ones.
 type tally struct{ all, refused atomic.Int64 }
 
 func (t *tally) done() int64 { return t.all.Load() - t.refused.Load() }
@@ -64,7 +64,7 @@ func (h *hunt) found() []string {
 // sight is what a session has seen of a store.
 type sight struct {
 	at      time.Time          // of its queue
-	numbers [huntWriters]int64 // the last of each writer in its queue
+	numbers [huntWriters]int64 // each writer's last number in its queue
 	rev     uint64             // of the store
 }
 
@@ -89,13 +89,13 @@ func (h *hunt) actor(name string, seed uint64) *actor {
 	return a
 }
 
-// node is any one, with its number.
+// node picks any node, and returns its client and index.
 func (a *actor) node() (*client.Client, int) {
 	i := a.rng.IntN(len(a.nodes))
 	return a.nodes[i], i
 }
 
-// queue judges a queue that was read or written, and remembers it.
+// queue checks a queue that was read or written, and remembers it.
 func (a *actor) queue(how string, id shortline.StoreID, length int, at time.Time) {
 	s := a.seen[id]
 	writer, number := length%huntWriters, int64(length/huntWriters)
@@ -108,9 +108,9 @@ func (a *actor) queue(how string, id shortline.StoreID, length int, at time.Time
 	s.at, s.numbers[writer] = at, max(number, s.numbers[writer])
 }
 
-// store judges a store that was read or written.
+// store checks a store that was read or written.
 func (a *actor) store(how string, id shortline.StoreID, etag string) {
-	number, _, _ := strings.Cut(strings.Trim(etag, `"`), "-") // what follows is the learned pace, which has no order
+	number, _, _ := strings.Cut(strings.Trim(etag, `"`), "-") // the rest is the learned pace, which has no order
 	rev, err := strconv.ParseUint(number, 10, 64)
 	if err != nil {
 		a.h.fault("%s %s: the entity tag of %s is %s", a.name, how, id, etag)
@@ -123,7 +123,8 @@ func (a *actor) store(how string, id shortline.StoreID, etag string) {
 	s.rev = max(rev, s.rev)
 }
 
-// refused tells whether a call was not done, which is no stale read. What is expected with replicas down is 503 and 504.
+// refused reports whether a call was refused. That is not a stale read: 503 and 504 are expected while replicas are
+// down.
 func (a *actor) refused(of *tally, err error) bool {
 	of.all.Add(1)
 	var problem *client.Problem
@@ -137,7 +138,8 @@ func (a *actor) refused(of *tally, err error) bool {
 	return true
 }
 
-// undone is refused for a write. With 503 it was not done; with 504, or without an answer, nobody knows.
+// undone is like refused, for a write. After 503 the write was not applied. After 504 or no response, its outcome is
+// unknown.
 func (a *actor) undone(length int, err error) bool {
 	var problem *client.Problem
 	if err != nil && (!errors.As(err, &problem) || problem.Status != 503) {
@@ -181,8 +183,8 @@ func (a *actor) readQueue(id shortline.StoreID) {
 	}
 }
 
-// write writes one store, several in one request, or the store itself, and reads it back elsewhere. The last stores have
-// one writer each.
+// write writes one store, several in one request, or the store itself, and reads it back elsewhere. The last stores
+// have one writer each.
 func (a *actor) write(writer int) {
 	c, _ := a.node()
 	number := a.h.number[writer].Add(1)
@@ -190,7 +192,7 @@ func (a *actor) write(writer int) {
 	shared := len(a.h.w.stores) - huntWriters
 	id := a.h.w.stores[shared+writer]
 	switch a.rng.IntN(5) {
-	case 0: // its own, and read back: nobody else can be the reason for another value
+	case 0: // write its own store and read it back; no other writer can explain a different value
 		answer, err := c.SetQueue(a.h.ctx, shortline.QueueUpdate{ID: id, Length: &length}, client.WriteOptions{})
 		if a.undone(length, err) {
 			return
@@ -220,7 +222,7 @@ func (a *actor) write(writer int) {
 		}
 	default:
 		among := a.h.w.stores[:4]
-		if writer%2 == 1 { // not those that reorder makes others wait for
+		if writer%2 == 1 { // avoid the stores that reorder blocks
 			among = among[2:]
 		}
 		var updates []shortline.QueueUpdate
@@ -242,14 +244,14 @@ func (a *actor) write(writer int) {
 	}
 }
 
-// run hunts until ctx ends or something is found that until asks for.
+// run hunts until ctx ends.
 func (h *hunt) run(ctx context.Context, faults func(ctx context.Context)) {
 	var cancel context.CancelFunc
 	h.ctx, cancel = context.WithCancel(h.w.Context())
 	defer cancel()
 	var actors, chaos sync.WaitGroup
 	for i := range huntWriters {
-		h.number[i].Store(1000) // what was written before the hunt is less
+		h.number[i].Store(1000) // above any value written before the hunt
 		a := h.actor(fmt.Sprintf("writer %d", i), uint64(i))
 		actors.Go(func() {
 			for ctx.Err() == nil {
@@ -272,8 +274,8 @@ func (h *hunt) run(ctx context.Context, faults func(ctx context.Context)) {
 	chaos.Wait()
 }
 
-// reorder makes writes commit in another order than that of their numbers: it holds the second of the stores that all
-// write, now and then, so that who has the first waits while others write the rest.
+// reorder makes writes commit out of xid order. It periodically locks the second shared store. A write that has locked
+// the first store then waits, while others write the remaining stores.
 func (h *hunt) reorder(ctx context.Context) {
 	for ctx.Err() == nil {
 		release, err := h.w.Region(h.w.Primary()).Postgres.Hold(h.w.Context(), "shortline",
@@ -288,7 +290,7 @@ func (h *hunt) reorder(ctx context.Context) {
 	}
 }
 
-// chaos makes all caches come and go, over and over.
+// chaos repeatedly takes all caches down and brings them back.
 func (h *hunt) chaos(ctx context.Context) {
 	w := h.w
 	steps := []func() error{
@@ -324,7 +326,7 @@ func (h *hunt) chaos(ctx context.Context) {
 		case <-time.After(pause):
 		}
 	}
-	// All is to be well at the end, wherever it was.
+	// Leave everything healthy, wherever the loop stopped.
 	for _, r := range w.Regions() {
 		for i, n := range r.Redis.Nodes() {
 			if !n.Running() {
@@ -334,8 +336,8 @@ func (h *hunt) chaos(ctx context.Context) {
 	}
 }
 
-// testStaleReads: with tokens no read goes backwards or misses its own write, whatever becomes of the caches; and when the
-// dust has settled, each of them equals the database.
+// testStaleReads checks that a read with a token never goes backwards or misses its session's write, whatever happens
+// to the caches. At the end, every cache must equal the database.
 func (w *world) testStaleReads() {
 	h := &hunt{w: w, readers: 32}
 	length := 8 * time.Second
@@ -344,18 +346,19 @@ func (w *world) testStaleReads() {
 	}
 	ctx, cancel := context.WithTimeout(w.Context(), length+3*time.Minute)
 	defer cancel()
-	const enough = 100 // writes: where nothing changes, nothing is stale
+	const enough = 100 // writes; without changes nothing can be stale
 	var watching sync.WaitGroup
 	watching.Go(func() {
-		for pause(ctx, length); ctx.Err() == nil && h.writes.done() < enough; pause(ctx, 100*time.Millisecond) { // the machine is busy
+		// A busy machine may need longer for enough writes.
+		for pause(ctx, length); ctx.Err() == nil && h.writes.done() < enough; pause(ctx, 100*time.Millisecond) {
 		}
 		cancel()
 	})
 	h.run(ctx, h.chaos)
 	watching.Wait()
 	w.Logf("writes: %s; reads: %s", &h.writes, &h.reads)
-	// What is not answered is not stale either. Of three regions at most one is without its database at any time, so no more than a third of
-	// the reads may be refused for that, however long a busy machine takes to start it.
+	// A refused read cannot be stale, so refusals must be bounded. At most one of three regions lacks its database at
+	// any time. So at most a third of the reads may be refused, however long a busy machine takes to restart it.
 	if h.writes.done() < enough || 3*h.reads.refused.Load() > h.reads.all.Load() {
 		w.Error("too much was refused to tell anything")
 	}
@@ -376,7 +379,7 @@ func (w *world) testStaleReads() {
 	for _, f := range w.everyCacheIs(w.truth()) {
 		w.Error(f)
 	}
-	for _, n := range w.Nodes() { // a cache that holds all stores would not have been tried
+	for _, n := range w.Nodes() { // a cache that holds all stores would not have been tested
 		c := w.client(n, session)
 		misses := func() float64 {
 			near, err := c.Nearby(w.deadline(), client.NearbyQuery{Lat: 51.5, Lng: -0.12, Limit: 30})
@@ -392,7 +395,7 @@ func (w *world) testStaleReads() {
 	}
 }
 
-// The same tests find what they look for: with nodes that do not compare revs, the order of commits does not decide, and
+// The same tests must catch nodes that do not compare revs. On such nodes the last commit does not always win, and
 // reads go backwards.
 func TestStaleReadsMutant(t *testing.T) {
 	if testing.Short() {
@@ -408,7 +411,7 @@ func TestStaleReadsMutant(t *testing.T) {
 	if faults := w.commitAgainstXIDs(); len(faults) == 0 {
 		t.Error("without revs the order of commits still decides: the test cannot fail")
 	}
-	h := &hunt{w: w, readers: 2} // few, for the writers read as well, and the more is written, the sooner it shows
+	h := &hunt{w: w, readers: 2} // few readers: writers read too, and more writes expose the fault sooner
 	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
 	defer cancel()
 	h.run(ctx, func(ctx context.Context) {

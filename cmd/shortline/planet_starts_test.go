@@ -14,8 +14,8 @@ import (
 	"github.com/shortline/shortline/regions"
 )
 
-// All nodes of a region start while its PostgreSQL is away: one with the snapshot that it has kept, one with an empty folder. Until they can
-// answer themselves other regions do, and nobody is told that a store does not exist which they have not read.
+// All nodes of a region start while its PostgreSQL is down: one with its saved snapshot, and one with an empty folder.
+// Other regions answer until they can. They never report a store as missing just because they have not read it.
 func TestPlanetStartsWithoutDatabase(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts three regions")
@@ -41,7 +41,7 @@ func TestPlanetStartsWithoutDatabase(t *testing.T) {
 		go func() { started[i] <- n.Start(w.deadline()) }()
 	}
 	w.reads(region)
-	w.check(<-started[0]) // it has its snapshot in service, which lacks a store
+	w.check(<-started[0]) // it now serves its snapshot, which lacks a store
 	w.reads(region)
 	w.check(region.Postgres.Start(w.deadline()))
 	w.check(<-started[1])
@@ -57,8 +57,8 @@ func TestPlanetStartsWithoutDatabase(t *testing.T) {
 	}
 }
 
-// reads sends every kind of read to the nodes of a region, over and over, until each has been answered ten times running. Before that only 503
-// with Retry-After will do.
+// reads repeats every kind of read at the nodes of a region until each succeeds ten times in a row. The only failure
+// allowed is 503 with Retry-After.
 func (w *world) reads(region *planet.Region) {
 	w.Helper()
 	var all sync.WaitGroup

@@ -16,15 +16,16 @@ import (
 	"github.com/shortline/shortline/regions/failover"
 )
 
-// controllerSteps are the points of a failover at which its controller is ended or frozen: around what it commits (intent, target, primary, finish)
-// and commands. Where a call ends and the next begins with nothing between them, one stands for both.
+// controllerSteps are the points of a failover at which its controller is killed or frozen. They lie around its commits
+// (intent, target, primary, finish) and its commands. If one call directly follows another, there is only one point
+// between them.
 var controllerSteps = []string{"before intent", "after intent", "before detach", "after detach", "after target",
 	"after promote", "after primary", "after follow", "after finish"}
 
-// stepped makes a controller do to its own process what the file "armed" in the folder says, at the step that it names: "kill before target".
-// The file is then called "reached", and "pid" has the process.
+// stepped makes a controller kill or freeze its own process. The file "armed" in dir names the action and the step:
+// "kill before target". At that step the file is renamed to "reached", and the file "pid" gets the process id.
 func stepped(dir string) func(failover.Deps) failover.Deps {
-	var mu sync.Mutex // members are detached all at once
+	var mu sync.Mutex // members are detached concurrently
 	at := func(step string) {
 		mu.Lock()
 		defer mu.Unlock()
@@ -101,8 +102,8 @@ func (d steppedDatabase) Follow(
 	return d.Database.Follow(ctx, o, primary, fork)
 }
 
-// TestPlanetFailoverSteps kills and freezes the controller at each step of a failover of real processes, under a load that is accounted for.
-// Whoever leads next ends it.
+// TestPlanetFailoverSteps kills and freezes the controller at each step of a failover. It uses real processes, under a
+// load whose writes are verified. The next leader must complete the failover.
 func TestPlanetFailoverSteps(t *testing.T) {
 	if !longTests {
 		t.Skip("takes minutes; set SHORTLINE_TEST_LONG=1")
@@ -125,10 +126,11 @@ func TestPlanetFailoverSteps(t *testing.T) {
 	}
 }
 
-// failOverWithout kills the primary's database and its agent, and waits for the end of a failover whose controller is not there any more.
+// failOverWithout kills the primary's database and agent. It then waits until the failover completes without its first
+// controller.
 func (c *chaos) failOverWithout(l *steadyLoad, dir string, dies bool) {
 	old := c.Region(c.Primary())
-	nodes := map[string]*planet.Node{} // by process: one that has ended has none any more
+	nodes := map[string]*planet.Node{} // by pid, recorded now because a dead node has none
 	for _, n := range c.Nodes() {
 		nodes[strconv.Itoa(n.PID())] = n
 	}

@@ -24,7 +24,7 @@ import (
 	"github.com/shortline/shortline/replication/postgres"
 )
 
-// TestPlanet is what three regions promise together, from outside, over real processes.
+// TestPlanet checks the promises of three regions from the outside, with real processes.
 func TestPlanet(t *testing.T) {
 	w := startWorld(t, 24, planet.Options{Env: tinyDetails})
 	for _, part := range []struct {
@@ -51,7 +51,7 @@ func TestPlanet(t *testing.T) {
 	}
 }
 
-// A write sent to a far region is committed in the primary one, and every node of all regions comes to show it without any
+// A write sent to a remote region is committed in the primary region. Every node eventually shows it, even without a
 // token.
 func (w *world) testVisible() {
 	far := w.Region("ap-southeast").Nodes[1]
@@ -70,7 +70,7 @@ func (w *world) testVisible() {
 	}
 }
 
-// A key that is made in one region is taken in all, and when it is revoked in another, refused in all.
+// A key created in one region is accepted in all. Once it is revoked in another region, it is refused in all.
 func (w *world) testRevoked() {
 	made, err := w.client(w.Region("ap-southeast").Nodes[0], new(client.Session)).CreateKey(w.deadline(),
 		client.KeySpec{Name: "till", Scopes: []shortline.Scope{shortline.ScopeQueueWrite}})
@@ -98,7 +98,7 @@ func (w *world) testRevoked() {
 	w.check(err)
 	w.Logf("all nodes refuse a revoked key %v after the answer",
 		everywhere(http.StatusUnauthorized).Round(time.Millisecond))
-	for _, n := range w.Nodes() { // and for good
+	for _, n := range w.Nodes() { // it stays refused
 		if got := status(n); got != http.StatusUnauthorized {
 			w.Errorf("%s takes it again: %d", n.Name(), got)
 		}
@@ -120,11 +120,12 @@ func (w *world) testSession() {
 	}
 }
 
-// commitAgainstXIDs makes two transactions commit in the opposite order of their numbers on one store, its queue and the
-// store itself, and returns where not the last one is in force.
+// commitAgainstXIDs makes two transactions on one store commit in the reverse order of their xids. It does so for the
+// queue and for the store itself. It returns a fault wherever the last commit does not win.
 //
-// One write of three stores locks them in order of their ids. A transaction of the test's own has the second; so the write
-// has its number and the first, and waits, while another node writes the third. Then it goes on.
+// A write of three stores locks them in order of id. The test's own transaction holds the second store. So the write
+// gets its xid, locks the first store and waits. Meanwhile another node writes the third store. Then the write
+// continues.
 func (w *world) commitAgainstXIDs() (faults []string) {
 	w.Helper()
 	ctx := w.deadline()
@@ -164,7 +165,8 @@ func (w *world) commitAgainstXIDs() (faults []string) {
 		w.check(errors.Join(earlyErr, lateErr))
 	}
 	length := func(n int) *int { return &n }
-	time.Sleep(250 * time.Millisecond) // after a silence a node reads rows before it writes them, and waits for their locks
+	// After an idle spell, a node reads rows before it writes them, and waits for their locks.
+	time.Sleep(250 * time.Millisecond)
 	race(func() error {
 		_, err := w.client(a, session).SetQueues(ctx,
 			[]shortline.QueueUpdate{{ID: first, Length: length(77)}, {ID: held, Length: length(77)},
@@ -211,7 +213,8 @@ func (w *world) commitAgainstXIDs() (faults []string) {
 	return append(faults, w.everyCacheIs(w.truth())...)
 }
 
-// A region whose database receives the log and does not replay it says how old its answers are, and a quiet one is not old.
+// If a region's database receives WAL but does not replay it, the region reports how stale its answers are. An idle
+// region is not stale.
 func (w *world) testReplaysNothing() {
 	region, here := w.Region("eu-west"), w.Region(w.Primary()).Nodes[0]
 	lag := func(n *planet.Node) float64 {
@@ -240,7 +243,8 @@ func (w *world) testReplaysNothing() {
 	}
 }
 
-// A transaction of another database on the primary's server stays open: writes are seen everywhere, answers are fresh, and strong reads come.
+// A transaction stays open in another database on the primary's server. Writes are still visible everywhere, answers
+// are fresh, and strong reads succeed.
 func (w *world) testBusyNeighbour() {
 	release, err := w.Region(w.Primary()).Postgres.Hold(w.deadline(), planet.Superuser, "SELECT pg_current_xact_id()")
 	w.check(err)
@@ -266,7 +270,7 @@ func (w *world) testBusyNeighbour() {
 	}
 }
 
-// advises waits until the list of regions says that of what is to be done about one.
+// advises waits until the list of regions has the given advice for a region.
 func (w *world) advises(id regions.ID, what string) {
 	w.Helper()
 	w.eventually("what is next for "+string(id)+" has "+what, func() bool {
@@ -277,8 +281,8 @@ func (w *world) advises(id regions.ID, what string) {
 	})
 }
 
-// A region loses its database and its Redis under load: no nearby fails, answers say how old they are, and when both are
-// back the region catches up by itself.
+// A region loses its database and Redis under load. No nearby query fails, and answers say how stale they are. When
+// both are back, the region catches up by itself.
 func (w *world) testWithout() {
 	region := w.Region("eu-west")
 	here := w.Region(w.Primary()).Nodes[0]
@@ -354,7 +358,7 @@ func (w *world) testWithout() {
 	w.check(region.Redis.Wait(ctx))
 }
 
-// A node that is killed is told, with what killed it, and planet.json has no process for it until it is back.
+// The planet reports a killed node and the cause. planet.json lists no process for the node until it is back.
 func (w *world) testTold() {
 	node := w.Region("ap-southeast").Nodes[0]
 	w.check(syscall.Kill(node.PID(), syscall.SIGKILL))
@@ -372,7 +376,7 @@ func (w *world) testTold() {
 	w.setQueue(node, new(client.Session), w.stores[0], 3)
 }
 
-// planetFile is planet.json as the contract has it.
+// planetFile is the promised format of planet.json.
 type planetFile struct {
 	AdminKey string `json:"admin_key"`
 	Primary  string
@@ -418,8 +422,8 @@ func (f *planetFile) pids() (all []int) {
 	return all
 }
 
-// The command itself: it brings in a file of stores, prints its ready line, describes itself truly, and leaves nothing, be
-// it asked to end or killed, and whatever has crashed before.
+// The planet command imports a file of stores, prints its ready line and describes itself correctly. It leaves nothing
+// behind, whether it is stopped or killed, and whatever crashed before.
 func TestPlanetCommand(t *testing.T) {
 	planet.Need(t)
 	for _, end := range []syscall.Signal{syscall.SIGINT, syscall.SIGKILL} {
@@ -523,7 +527,7 @@ func TestPlanetRefuses(t *testing.T) {
 	}
 }
 
-// A planet that was kept goes on where it was, after it was ended and after everything of it was killed at once.
+// A kept planet resumes where it was, both after a clean stop and after all its processes were killed at once.
 func TestPlanetGoesOn(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts three regions")
@@ -560,7 +564,7 @@ func TestPlanetGoesOn(t *testing.T) {
 	w.check(first.Stop())
 	goOn()
 	w.eventually("every region follows", func() bool { return len(w.syncSet()) == 2 })
-	last = w.keyed(w.Nodes()[0], w.stores[1], "before-the-end") // which is remembered
+	last = w.keyed(w.Nodes()[0], w.stores[1], "before-the-end") // this key is remembered
 	for _, n := range w.Nodes() {
 		n.Kill()
 	}

@@ -16,18 +16,18 @@ import (
 	"github.com/shortline/shortline/regions"
 )
 
-// balancer is a load balancer: it sends requests to the nodes that are in it.
+// balancer is a load balancer over a set of nodes.
 type balancer struct {
 	mu    sync.Mutex
 	nodes []*planet.Node       // guarded by mu
-	busy  map[*planet.Node]int // guarded by mu: requests under way
+	busy  map[*planet.Node]int // guarded by mu: requests in flight
 }
 
 func newBalancer(nodes []*planet.Node) *balancer {
 	return &balancer{nodes: nodes, busy: map[*planet.Node]int{}}
 }
 
-// pick returns the node for the nth request; done is called when it is over.
+// pick returns the node for the nth request. The caller calls done when the request ends.
 func (b *balancer) pick(n int) (node *planet.Node, done func()) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -40,7 +40,7 @@ func (b *balancer) pick(n int) (node *planet.Node, done func()) {
 	}
 }
 
-// set changes which nodes are in it.
+// set replaces the balancer's nodes.
 func (b *balancer) set(nodes []*planet.Node) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -53,7 +53,7 @@ func (b *balancer) idle(n *planet.Node) bool {
 	return b.busy[n] == 0
 }
 
-// versionOf is the version that a process says it is of, at its admin port.
+// versionOf returns the version that a process reports at its admin port.
 func (w *world) versionOf(admin string) string {
 	res, err := w.http.Get(admin + "/metrics")
 	w.check(err)
@@ -71,11 +71,12 @@ func (w *world) versionOf(admin string) string {
 	return ""
 }
 
-// TestPlanetUpgrades brings a planet of three regions from one version to the next while it is used, in the order of
-// docs/operations/upgrade.md: nodes one at a time, standbys' agents, a switchover, the last agent. No request fails, and nothing is lost
-// or applied twice. SHORTLINE_TEST_OLD may name the program of an
-// earlier release to begin with; without it both versions are this program, under two names. With SHORTLINE_TEST_LONG=1 the cluster
-// key is changed afterwards, which is three times the same.
+// TestPlanetUpgrades upgrades three regions under load, in the order of docs/operations/upgrade.md: nodes one at a
+// time, the standbys' agents, a switchover, the last agent. No request fails, and no write is lost or applied twice.
+//
+// SHORTLINE_TEST_OLD may name the program of an earlier release to start from. Otherwise both versions are this program
+// under two names. With SHORTLINE_TEST_LONG=1 the cluster key is rotated afterwards, which takes three more rolling
+// restarts.
 func TestPlanetUpgrades(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts three regions")
@@ -103,7 +104,7 @@ func TestPlanetUpgrades(t *testing.T) {
 	l.settle("upgrade")
 }
 
-// roll restarts every process of the planet, one after the other, and waits until all say that they are of the version.
+// roll restarts every process of the planet in turn, and waits until all report the version.
 func (w *world) roll(b *balancer, version string) {
 	w.Helper()
 	began := time.Now()
@@ -121,8 +122,9 @@ func (w *world) roll(b *balancer, version string) {
 	w.Logf("six nodes and three agents restarted in %v", time.Since(began).Round(100*time.Millisecond))
 }
 
-// restart restarts the processes of regions one after the other: the nodes, which the balancer sends requests to, the agents of standbys, and after a
-// switchover to the last of these that of the old primary, which is one of the regions.
+// restart restarts the processes of the given regions in turn. One of the regions must be the primary. It restarts the
+// nodes behind the balancer, and then the standbys' agents. After a switchover to the last standby, it restarts the old
+// primary's agent.
 func (w *world) restart(b *balancer, of ...*planet.Region) {
 	w.Helper()
 	var nodes []*planet.Node

@@ -20,10 +20,10 @@ import (
 	"github.com/shortline/shortline/replication/postgres"
 )
 
-// longTests makes the tests over a planet as long as they are meant to be before a release.
+// longTests runs the planet tests at full length, as before a release.
 var longTests = os.Getenv("SHORTLINE_TEST_LONG") == "1"
 
-// world is a planet of real processes of what is being tested, with a few stores close to each other.
+// world is a planet of real processes of the program under test, with a few stores close to each other.
 type world struct {
 	*testing.T
 	*planet.Planet
@@ -105,7 +105,7 @@ func (w *world) eventually(what string, ok func() bool) {
 	}
 }
 
-// store is a store as the test has put it, under a name.
+// store returns the test's i-th store with the given name.
 func (w *world) store(i int, name string) shortline.Store {
 	return shortline.Store{
 		ID: w.stores[i], Name: name, Lat: 51.5 + float64(i)*1e-4, Lng: -0.12, Timezone: "Europe/London",
@@ -138,7 +138,7 @@ func (w *world) caughtUp(s *client.Session) {
 	}
 }
 
-// client sends each call once: an error is part of what is tested.
+// client returns a client that does not retry, because errors are part of what is tested.
 func (w *world) client(n *planet.Node, s *client.Session) *client.Client {
 	w.Helper()
 	c, err := client.New(client.Config{
@@ -157,7 +157,7 @@ func (w *world) setQueue(n *planet.Node, s *client.Session, id shortline.StoreID
 	return a
 }
 
-// truth is what the primary's database says.
+// truth is the data in the primary's database.
 type truth struct {
 	length    map[shortline.StoreID]int
 	updatedAt map[shortline.StoreID]time.Time
@@ -171,7 +171,8 @@ func (w *world) truth() truth {
 		map[shortline.StoreID]uint64{}}
 	rows, err := w.Region(w.Primary()).Postgres.Rows(w.deadline(),
 		"shortline", `SELECT s.id, s.rev, s.body::json->>'name', q.length,
-		(extract(epoch from q.observed_at) * 1000)::int8 FROM shortline.stores s JOIN shortline.queues q ON q.store = s.id WHERE NOT s.deleted`)
+		(extract(epoch from q.observed_at) * 1000)::int8 `+
+			`FROM shortline.stores s JOIN shortline.queues q ON q.store = s.id WHERE NOT s.deleted`)
 	w.check(err)
 	for _, r := range rows {
 		id := shortline.StoreID(r[0])
@@ -190,7 +191,7 @@ func (w *world) truth() truth {
 	return tr
 }
 
-// everyCacheIs compares what every node holds and what every Redis holds with the database, and returns what differs.
+// everyCacheIs compares every node and every Redis with the database, and returns the differences.
 func (w *world) everyCacheIs(tr truth) (faults []string) {
 	w.Helper()
 	for _, n := range w.Nodes() {
@@ -230,8 +231,11 @@ func (w *world) everyCacheIs(tr truth) (faults []string) {
 	return faults
 }
 
-// testMain is main with a cache of details of so many bytes, or with a controller that ends or freezes at its steps; or it reads the settings of a
-// command as "config check" does, and reaches for none of the addresses. It returns where nothing of that is asked for.
+// testMain runs a variant of main if the test asks for one, and otherwise returns. A variant can:
+//
+//   - set the size of the details cache, in bytes;
+//   - make the controller die or freeze at its steps;
+//   - read a command's settings as "config check" does, without connecting to any address.
 func testMain() {
 	a := &app{stdin: os.Stdin, stdout: os.Stdout, stderr: os.Stderr, getenv: os.Getenv, version: "test"}
 	if os.Getenv("SHORTLINE_TEST_SETTINGS") == "1" {
@@ -250,5 +254,5 @@ func testMain() {
 	}
 }
 
-// tinyDetails is an environment in which nodes forget details all the time: seven stores or so have room.
+// tinyDetails is an environment in which nodes evict details all the time. The cache holds about seven stores.
 var tinyDetails = []string{"SHORTLINE_TEST_DETAILS=1024"}

@@ -50,16 +50,16 @@ func proxyConfigs(t *testing.T) (all []proxyConfig) {
 	return all
 }
 
-// frontProxy is a proxy that runs.
+// frontProxy is a running proxy.
 type frontProxy struct {
 	proxyConfig
-	addr, url string // where it listens; the base URL of visitors
-	cert, key string // the file of its certificate; an admin key
+	addr, url string // its listen address, and the base URL for visitors
+	cert, key string // its certificate file, and an admin key
 	roots     *x509.CertPool
 	client    *http.Client
 }
 
-// startProxy runs a configuration before two nodes, until the test ends.
+// startProxy runs a configuration in front of two nodes, until the test ends.
 func startProxy(t *testing.T, c proxyConfig, one, two *process) *frontProxy {
 	t.Helper()
 	program, err := exec.LookPath(c.kind)
@@ -107,7 +107,7 @@ func startProxy(t *testing.T, c proxyConfig, one, two *process) *frontProxy {
 	return p
 }
 
-// visitor is a client that connects from a loopback address, to the proxy alone, and follows no redirect.
+// visitor returns a client with the given loopback address. It connects only to the proxy and follows no redirects.
 func (p *frontProxy) visitor(t *testing.T, from string) *http.Client {
 	dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(from)}}
 	transport := &http.Transport{TLSClientConfig: &tls.Config{RootCAs: p.roots}, ForceAttemptHTTP2: true,

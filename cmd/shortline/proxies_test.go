@@ -20,7 +20,7 @@ import (
 // livePerVisitor is the nodes' limit of live connections from one address.
 const livePerVisitor = 15
 
-// Every configuration of docs/operations/proxies.md serves all of the API, before two nodes on one PostgreSQL.
+// Every configuration in docs/operations/proxies.md serves the whole API, in front of two nodes on one PostgreSQL.
 func TestProxies(t *testing.T) {
 	primary, _ := startDatabase(t)
 	args := []string{"--postgres", primary.DSN("shortline", "shortline"), "--trust-proxy", "127.0.0.1",
@@ -37,7 +37,7 @@ func TestProxies(t *testing.T) {
 			t.Run("import", p.testImport)
 			t.Run("events", p.testEvents)
 			t.Run("WebSocket", p.testSocket)
-			if runtime.GOOS == "linux" { // others ignore SSL_CERT_FILE, and have one loopback address
+			if runtime.GOOS == "linux" { // other systems ignore SSL_CERT_FILE and have one loopback address
 				t.Run("commands", p.testCommands)
 				t.Run("visitors", func(t *testing.T) { p.testVisitors(t, fmt.Sprint("127.0.1.", i+1)) })
 			}
@@ -104,7 +104,7 @@ func (p *frontProxy) report(t *testing.T, length int) {
 	p.want(t, "POST", "/v1/stores/"+p.store()+"/queue", fmt.Sprintf(`{"length":%d}`, length), 200, "Shortline-Token")
 }
 
-// sees tells whether a read has the text yet. It may reach the node that did not take the write.
+// sees reports whether a read returns the text yet. The read may reach the node that did not take the write.
 func (p *frontProxy) sees(path, text string) func() bool {
 	return func() bool {
 		res, err := p.client.Get(p.url + path)
@@ -144,7 +144,7 @@ func (p *frontProxy) testURLs(t *testing.T) {
 	}
 }
 
-// The first rows of an import are served while the rest has not been sent, and the body is larger than nginx's default.
+// The first rows of an import are served before the rest is sent. The body is larger than nginx's default limit.
 func (p *frontProxy) testImport(t *testing.T) {
 	body, rows := io.Pipe()
 	var sender sync.WaitGroup
@@ -219,7 +219,7 @@ func (p *frontProxy) testCommands(t *testing.T) {
 	}
 }
 
-// A visitor who has used up the live connections of both nodes takes none from others.
+// A visitor who reaches the limit of live connections at both nodes does not affect other visitors.
 func (p *frontProxy) testVisitors(t *testing.T, from string) {
 	greedy, events := p.visitor(t, from), "/v1/live/sse?store="+p.store()
 	answerHas(t, p.send(t, greedy, "GET", "/v1/route", "", nil), 200, `"addr":"`+from+`"`)

@@ -22,7 +22,7 @@ import (
 	"github.com/shortline/shortline/internal/durable"
 )
 
-// publicPair writes a certificate for loopback and the name, and its key, and returns the pool that trusts it.
+// publicPair writes a certificate and key for loopback and the given name. It returns a pool that trusts them.
 func publicPair(t *testing.T, cert, key, name string) *x509.CertPool {
 	t.Helper()
 	private, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
@@ -58,7 +58,8 @@ func pemOf(cert *x509.Certificate) []byte {
 	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert.Raw})
 }
 
-// A node with --tls-cert speaks TLS at the address that its ready line names, and shows a new certificate once the files are replaced.
+// A node with --tls-cert serves TLS at the address in its ready line. It presents a new certificate once the files are
+// replaced.
 func TestServeOverTLS(t *testing.T) {
 	dir := t.TempDir()
 	cert, key := filepath.Join(dir, "cert.pem"), filepath.Join(dir, "key.pem")
@@ -95,7 +96,7 @@ func TestServeOverTLS(t *testing.T) {
 	p.stop()
 }
 
-// ledToTLS: reads over plain HTTP end up at the same name and path over TLS; writes do not.
+// ledToTLS checks that plain HTTP reads are redirected to the same host and path over TLS, and that writes are not.
 func ledToTLS(t *testing.T, p *process, pool *x509.CertPool) {
 	plain := plainAddr(t, p)
 	c := &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: pool}, DisableKeepAlives: true}}

@@ -15,7 +15,7 @@ import (
 	"github.com/shortline/shortline/edge/client"
 )
 
-// scriptedServer answers in memory, within a bubble of time.
+// scriptedServer answers in memory, inside a synctest bubble.
 type scriptedServer func(http.ResponseWriter)
 
 func (s scriptedServer) RoundTrip(*http.Request) (*http.Response, error) {
@@ -25,7 +25,7 @@ func (s scriptedServer) RoundTrip(*http.Request) (*http.Response, error) {
 	return w.Result(), nil
 }
 
-// A watch that polls is told to pause for a minute, and then reaches a node that has an older report for good.
+// A polling watch is told to pause for a minute. From then on it reaches a node that has an older report.
 func TestPollingWatchAfterAHiccup(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		begin, asked, out := time.Now(), 0, new(strings.Builder)

@@ -22,7 +22,7 @@ import (
 	"github.com/shortline/shortline/edge/client"
 )
 
-// wayTo starts a proxy in front of a node and returns its URL. pass decides what becomes of each request.
+// wayTo starts a proxy in front of a node and returns its URL. pass handles each request.
 func wayTo(t *testing.T, api string, pass func(w http.ResponseWriter, r *http.Request, node http.Handler)) string {
 	t.Helper()
 	target, err := url.Parse(api)
@@ -81,7 +81,7 @@ func startReport(t *testing.T, ctx context.Context, server, key string) *piped {
 	return p
 }
 
-// say returns when the lines are in the backlog: the empty line after them is not read before.
+// say returns once the lines are in the backlog. It sends an empty line after them, which is read only then.
 func (p *piped) say(lines string) {
 	_, _ = io.WriteString(p.in, lines+"\n")
 	_, _ = io.WriteString(p.in, "\n")
@@ -129,7 +129,7 @@ func TestReportCountsEachLineOnceAndInOrder(t *testing.T) {
 	}
 }
 
-// newestLength is length after the node's memory has caught up.
+// newestLength is like length, but waits until the node's memory has caught up.
 func (p *process) newestLength(id string) int {
 	p.t.Helper()
 	soon(p.t, "a strong read", func() bool {

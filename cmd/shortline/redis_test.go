@@ -24,7 +24,8 @@ import (
 	"github.com/shortline/shortline/replication/rediscache"
 )
 
-// authorityFiles makes an authority and a certificate of loopback for both ends of a connection: name-ca.pem, name.pem, name.key.
+// authorityFiles makes an authority and a loopback certificate for both client and server: name-ca.pem, name.pem,
+// name.key.
 func authorityFiles(t *testing.T, dir, name string) planet.RedisTLS {
 	t.Helper()
 	f := planet.RedisTLS{CA: filepath.Join(dir, name+"-ca.pem"), Cert: filepath.Join(dir, name+".pem"),
@@ -57,8 +58,8 @@ func authorityFiles(t *testing.T, dir, name string) planet.RedisTLS {
 	return f
 }
 
-// Redis that speaks TLS and asks for certificates answers whoever has the right ones and knows the right authority, and nobody else. That a
-// node caches in it is in TestServeOnPostgres.
+// A Redis with mutual TLS answers only clients that have the right certificate and trust the right authority.
+// TestServeOnPostgres checks that a node uses it as a cache.
 func TestRedisOverTLS(t *testing.T) {
 	planet.Need(t)
 	dir := t.TempDir()
@@ -78,7 +79,7 @@ func TestRedisOverTLS(t *testing.T) {
 	good := node.Redis{Addrs: first, TLS: true, CA: ours.CA, Cert: ours.Cert, Key: ours.Key}
 	for name, c := range map[string]struct {
 		change func(*node.Redis)
-		want   string // in the error; "": it answers
+		want   string // a substring of the error; "" for success
 	}{
 		"all as it should be": {func(*node.Redis) {}, ""},
 		"without TLS":         {func(s *node.Redis) { *s = node.Redis{Addrs: first} }, "EOF"},
@@ -111,7 +112,7 @@ func TestRedisOverTLS(t *testing.T) {
 	}
 }
 
-// doctor tells when the certificate for Redis ends, and that its files cannot be used.
+// doctor reports when the Redis certificate expires, and if its files are unusable.
 func TestDoctorLooksAtRedisCertificate(t *testing.T) {
 	f := authorityFiles(t, t.TempDir(), "ours")
 	s := subject{name: "serve"}

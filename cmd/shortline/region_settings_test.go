@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// Settings are asked for again until nothing is left to do, also while the control plane has no leader.
+// The command repeats its request until nothing is left to do, even while the control plane has no leader.
 func TestRegionSettings(t *testing.T) {
 	const servers = `"regions":[{"region":"a","primary":true,"works":true,"settings":[{"name":"max_connections",` +
 		`"value":"200","given":"300","next":"300"}]},{"region":"b","settings":[],"err":"silent"}],"left":["move it"]`

@@ -13,7 +13,7 @@ import (
 	"github.com/shortline/shortline/regions"
 )
 
-// controlPlane answers the calls of region commands: a is primary, and what is accepted is done at once.
+// controlPlane fakes the API for the region commands. Region a is primary, and an accepted operation completes at once.
 func controlPlane(t *testing.T, blockers ...*regions.RefusedError) *fakeAPI {
 	t.Helper()
 	f := newFakeAPI(t)
@@ -111,7 +111,7 @@ func TestRegionCommands(t *testing.T) {
 		{"region drain b --yes", api, 0, "drain b: done", `{}`},
 		{"region drain", api, 2, "accepts 1 arg", ""},
 		{"region pause --yes --reason r", api, 0, "pause: done", `{"reason":"r"}`},
-		{"region ack --yes", api, 0, "ack: done\n  one\n  two\n", `{}`}, // what it acknowledges
+		{"region ack --yes", api, 0, "ack: done\n  one\n  two\n", `{}`}, // it lists what it acknowledges
 		{"region ack --yes --timeout 0s", api, 2, "--timeout", ""},
 	} {
 		t.Run(tc.args, func(t *testing.T) {
@@ -141,7 +141,7 @@ func TestRegionCommands(t *testing.T) {
 	}
 }
 
-// Who does not wait any longer is told that what was begun goes on.
+// A user who stops waiting is told that the operation continues.
 func TestRegionVerbInterrupted(t *testing.T) {
 	t.Chdir(t.TempDir())
 	api := controlPlane(t)
@@ -164,7 +164,7 @@ func TestRegionVerbInterrupted(t *testing.T) {
 	}
 }
 
-// That nobody can write comes before all else, and what to do about each region after the table.
+// If nobody can write, the list says so first. The advice for each region follows the table.
 func TestRegionListSaysWhatIsWrong(t *testing.T) {
 	var b strings.Builder
 	c := regions.Cluster{Cluster: "x", Primary: "a", Complete: true,

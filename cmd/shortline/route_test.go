@@ -58,7 +58,7 @@ func exported(t *testing.T, form string, rs []client.RegionInfo) string {
 	return b.String()
 }
 
-// TestRoute53Batch reads the export as the type ChangeBatch of Route 53's API, of which it uses these fields.
+// TestRoute53Batch decodes the export as the ChangeBatch type of Route 53's API, with only the fields that it uses.
 func TestRoute53Batch(t *testing.T) {
 	var batch struct {
 		Comment string
@@ -80,7 +80,7 @@ func TestRoute53Batch(t *testing.T) {
 	if err := d.Decode(&batch); err != nil {
 		t.Fatal(err)
 	}
-	degrees := regexp.MustCompile(`^-?[0-9]{1,3}(\.[0-9]{1,2})?$`) // it takes no more than two decimals
+	degrees := regexp.MustCompile(`^-?[0-9]{1,3}(\.[0-9]{1,2})?$`) // Route 53 accepts at most two decimals
 	var sets []string
 	for _, c := range batch.Changes {
 		r := c.ResourceRecordSet
@@ -106,8 +106,11 @@ func TestRouteCommands(t *testing.T) {
 				`"explanation":"eu-west is the nearest"}`)
 		case "/v1/regions":
 			reply(w, 200,
-				`{"regions":[{"name":"eu-west","role":"primary","state":"active","nodes":[{"addrs":["192.0.2.1"]}]},{"name":"us-east","role":"standby","state":"drained","nodes":[{"addrs":["192.0.2.9"]}]},
-				{"name":"tie","role":"witness","state":"active","nodes":[{"addrs":["192.0.2.17"]}]},{"name":"ap-south","role":"standby","state":"active","nodes":[{}]}]}`)
+				`{"regions":[{"name":"eu-west","role":"primary","state":"active",`+
+					`"nodes":[{"addrs":["192.0.2.1"]}]},{"name":"us-east","role":"standby","state":"drained",`+
+					`"nodes":[{"addrs":["192.0.2.9"]}]},
+				{"name":"tie","role":"witness","state":"active","nodes":[{"addrs":["192.0.2.17"]}]},`+
+					`{"name":"ap-south","role":"standby","state":"active","nodes":[{}]}]}`)
 		default:
 			return false
 		}
@@ -117,8 +120,8 @@ func TestRouteCommands(t *testing.T) {
 	for _, tt := range []struct {
 		args string
 		code int
-		want string // in what it prints
-		asks string // of the API; "": nothing
+		want string // a substring of the output
+		asks string // the request to the API; "" for none
 	}{
 		{"explain 51.5,-0.1", 0, "eu-west is the nearest", "GET /admin/v1/route?lat=51.5&lng=-0.1"},
 		{"explain 51.5 -0.1", 0, "464 km", "GET /admin/v1/route?lat=51.5&lng=-0.1"},

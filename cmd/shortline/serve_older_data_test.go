@@ -9,8 +9,8 @@ import (
 	"testing"
 )
 
-// What a release has written opens whole: stores, deletions, lines, history, keys, tokens and answers to be repeated.
-// SHORTLINE_TEST_OLD names the program of the release.
+// All data written by an earlier release can be opened: stores, deletions, lines, history, keys, tokens and the stored
+// responses for retries. SHORTLINE_TEST_OLD names the program of that release.
 func TestServeOpensDataOfARelease(t *testing.T) {
 	old := os.Getenv("SHORTLINE_TEST_OLD")
 	if old == "" {
@@ -45,7 +45,8 @@ func opensDataOf(t *testing.T, old string, args ...string) {
 	till := desk.object(201, "POST", "/admin/v1/keys", oneStore)
 	revoked := desk.object(201, "POST", "/admin/v1/keys", oneStore)
 	desk.object(200, "DELETE", fmt.Sprint("/admin/v1/keys/", revoked["id"]), "")
-	// History is told by the store's clock, and the release took UTC for a store that gave none: s0 gave one.
+	// History uses the store's time zone. The release assumed UTC for a store without one, so compare s0, which has
+	// one.
 	was := map[string]any{"/v1/stores/s0/stats": p.object(200, "GET", "/v1/stores/s0/stats", "")}
 	for i := range stores - 1 {
 		for _, part := range []string{"", "/queue"} {
@@ -53,7 +54,7 @@ func opensDataOf(t *testing.T, old string, args ...string) {
 			was[path] = p.object(200, "GET", path, "")
 		}
 	}
-	if err := p.cmd.Process.Kill(); err != nil { // what it has acknowledged needs no clean end
+	if err := p.cmd.Process.Kill(); err != nil { // acknowledged writes need no clean shutdown
 		t.Fatal(err)
 	}
 	<-p.exited
@@ -90,10 +91,10 @@ func (p *process) object(want int, method, path, body string, header ...string) 
 	return answer
 }
 
-// byTheClock are members of answers that depend on when they are asked for.
+// byTheClock are response members that depend on the time of the request.
 var byTheClock = []string{"as_of", "lag_s", "age_s", "from", "to", "wait_s"}
 
-// lacking names a value of one JSON document that another has not, or "". Objects may have gained members.
+// lacking names a value of the old JSON document that the new one lacks, or returns "". Objects may gain members.
 func lacking(was, now any) string {
 	switch was := was.(type) {
 	case map[string]any:

@@ -16,8 +16,9 @@ import (
 	"github.com/shortline/shortline/replication/postgres"
 )
 
-// Nodes of a release go on while a newer one migrates their database and writes what they do not know: they follow, take reports, and pass
-// writes on in both directions. SHORTLINE_TEST_OLD names the program of the release.
+// Nodes of an earlier release keep working while a newer release migrates their database and writes data that they do
+// not know. They follow the feed and take reports. Forwarding works in both directions. SHORTLINE_TEST_OLD names the
+// program of the earlier release.
 func TestServeBesideARelease(t *testing.T) {
 	old := os.Getenv("SHORTLINE_TEST_OLD")
 	if old == "" {
@@ -56,7 +57,7 @@ func TestServeBesideARelease(t *testing.T) {
 	}
 	of := func(u shortline.QueueUpdate) replication.Item { return replication.Item{Queue: &u} }
 	until := time.Now().Add(time.Hour)
-	for i := range 20 { // among reports that the old ones take
+	for i := range 20 { // mix new kinds of writes with reports to the old nodes
 		commit(of(shortline.QueueUpdate{ID: "s0", WaitS: new(60 * (i + 1))}),
 			of(shortline.QueueUpdate{ID: "s1", ClosedUntil: &until}))
 		here.report("s1", fmt.Sprintf(`{"length":%d}`, i))
@@ -68,7 +69,7 @@ func TestServeBesideARelease(t *testing.T) {
 		})
 	}
 	commit(of(shortline.QueueUpdate{ID: "s5", ClosedUntil: &until}))
-	here.do("DELETE", "/v1/stores/s5", "", "") // by a node that leaves the notes
+	here.do("DELETE", "/v1/stores/s5", "", "") // an old node does not delete the notes
 	token := commit(replication.Item{Put: &shortline.Store{ID: "s5", Name: "Store 5 again", Lat: 52, Lng: 13.4}})
 
 	for _, p := range []*process{here, there} {
@@ -94,7 +95,7 @@ func TestServeBesideARelease(t *testing.T) {
 		}
 	}
 
-	// A newer node of another region: the old primary takes its reports, and the rest not yet.
+	// Start a newer node in another region. The old primary takes its reports, but not the new kinds of writes.
 	third := startBeside(t, here, "--region", "third", "--postgres-replica", standby.DSN("shortline", "shortline"),
 		"--forward-to", cluster)
 	third.report("s3", `{"delta":1}`)
@@ -115,7 +116,7 @@ func TestServeBesideARelease(t *testing.T) {
 	}
 	conditional(503, "needs an upgrade")
 
-	// The primary region is upgraded first, and the old node goes on there.
+	// The primary region is upgraded first. The old node keeps running in the other region.
 	here.stop()
 	upgraded := start(t, hereData, "--region", "here", "--cluster-listen", cluster)
 	wrote := there.report("s3", `{"length":31}`)
@@ -138,7 +139,7 @@ func TestServeBesideARelease(t *testing.T) {
 		}
 	}
 
-	// Each starts from the local snapshot of the other while the database is down.
+	// Each version starts from the other's local snapshot while the database is down.
 	primary.Kill()
 	standby.Kill()
 	for _, p := range []*process{startProgram(t, old, hereData), start(t, data)} {
@@ -149,7 +150,7 @@ func TestServeBesideARelease(t *testing.T) {
 	}
 }
 
-// report reports a line, fails the test where that is not taken, and returns the token of the answer.
+// report reports a line and returns the response's token. It fails the test if the report is refused.
 func (p *process) report(id, body string) string {
 	p.t.Helper()
 	status, answer, token := p.ask("POST", "/v1/stores/"+id+"/queue", body, "")

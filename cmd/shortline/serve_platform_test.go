@@ -38,19 +38,19 @@ func beginServe(t *testing.T, data, listen string, args ...string) *process {
 	return p
 }
 
-// hangUp sends SIGHUP, and waits until the node has taken it.
+// hangUp sends SIGHUP and waits until the node has handled it.
 func (p *process) hangUp() {
 	p.t.Helper()
 	noError(p.t, p.cmd.Process.Signal(syscall.SIGHUP))
 	waitUntil(p.t, "the log tells of SIGHUP", func() bool { return strings.Contains(p.stderr.String(), "SIGHUP") })
 }
 
-// At the first healthy answer the admin key is in its file and valid. A log in JSON has only JSON, and not the key.
+// By the first healthy response, the admin key is in its file and valid. A JSON log has only JSON, and not the key.
 func TestFirstStartOfAService(t *testing.T) {
 	data := t.TempDir()
 	p := beginServe(t, data, freeAddr(t), "--log-format", "json")
 	waitUntil(t, "the node is healthy", func() bool {
-		for { // without a pause once it answers, so as not to miss the moment
+		for { // once the node answers, poll without a pause to catch the first healthy response
 			if status, _ := p.do("GET", "/healthz", "", ""); status != http.StatusServiceUnavailable {
 				return status == http.StatusOK
 			}
@@ -98,7 +98,8 @@ func TestCollectorWithAPath(t *testing.T) {
 	p.stop()
 }
 
-// What a visitor gets from two nodes beyond the limit is owed at both. TestRateHoldsOverNodes in edge has the figures.
+// Requests over the limit at either of two nodes count against the visitor at both. TestRateHoldsOverNodes in edge
+// checks the numbers.
 func TestNodesShareRateLimits(t *testing.T) {
 	primary, _ := startDatabase(t)
 	redis, err := planet.StartRedis(t.Context(), planet.RedisConfig{Masters: 1})
@@ -112,7 +113,8 @@ func TestNodesShareRateLimits(t *testing.T) {
 	waitUntil(t, "a visitor has to wait for the requests at both nodes", func() bool {
 		round++
 		for _, n := range []*flood{one, two} {
-			res, err := n.ask(fmt.Sprint("203.0.113.", round/50), "") // a new one now and then: Redis may have been slow
+			// Use a new address now and then, in case Redis was slow.
+			res, err := n.ask(fmt.Sprint("203.0.113.", round/50), "")
 			noError(t, err)
 			if wait, _ := time.ParseDuration(res.Header.Get("Retry-After") + "s"); wait > 1500*time.Second {
 				return true
@@ -124,7 +126,7 @@ func TestNodesShareRateLimits(t *testing.T) {
 	two.stop()
 }
 
-// A million stores start in a container of 512 MB, with less than twice the memory that they rest at.
+// A node with a million stores starts in a container of 512 MB, and needs less than twice its idle memory.
 func TestMemoryAtStart(t *testing.T) {
 	if !longTests || runtime.GOOS != "linux" || raceEnabled {
 		t.Skip("a measurement: set SHORTLINE_TEST_LONG=1, on Linux and without -race")

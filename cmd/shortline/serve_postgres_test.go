@@ -52,7 +52,7 @@ func freeAddr(t *testing.T) string {
 	return l.Addr().String()
 }
 
-// startBeside starts a node on a database that another node has made keys in.
+// startBeside starts a node on a database in which another node has created the keys.
 func startBeside(t *testing.T, other *process, args ...string) *process {
 	t.Helper()
 	data := filepath.Join(t.TempDir(), "data")
@@ -95,8 +95,9 @@ func (p *process) ask(method, path, body, token string, headers ...string) (int,
 	return resp.StatusCode, string(text), resp.Header.Get("Shortline-Token")
 }
 
-// Two regions: one commits; the other forwards its writes there, reads from a standby and caches details in Redis over TLS. Each
-// sees what was written at the other, with a token at once, and both go on answering while database and Redis are down.
+// Of two regions, one commits. The other forwards its writes, reads from a standby and caches details in Redis over
+// TLS. Each sees the other's writes, and with a token it sees them at once. Both keep answering while the database and
+// Redis are down.
 func TestServeOnPostgres(t *testing.T) {
 	primary, standby := startDatabase(t)
 	t.Setenv("SHORTLINE_POSTGRES", primary.DSN("shortline", "shortline"))
@@ -206,7 +207,7 @@ func TestServeOnPostgres(t *testing.T) {
 	if err := standby.Restart(ctx); err != nil {
 		t.Fatal(err)
 	}
-	for { // the pools find out by themselves that their connections are gone
+	for { // the pools must detect their dead connections by themselves
 		status, body, wrote := there.ask("POST", "/v1/stores/s3/queue", `{"length":77}`, "")
 		if status == 200 {
 			token = wrote
@@ -229,14 +230,15 @@ func TestServeOnPostgres(t *testing.T) {
 	here.stop()
 }
 
-// A node starts from its local snapshot while the database is down, holds a write, and does it once the database is there.
+// A node starts from its local snapshot while the database is down. It holds a write, and commits it once the database
+// is back.
 func TestServeStartsWithoutItsDatabase(t *testing.T) {
 	primary, _ := startDatabase(t)
 	t.Setenv("SHORTLINE_POSTGRES", primary.DSN("shortline", "shortline"))
 	data := filepath.Join(t.TempDir(), "data")
 	first := start(t, data)
 	first.stores(20)
-	first.stop() // saves
+	first.stop() // saves the snapshot
 	primary.Kill()
 	p := start(t, data, "--write-hold", "60s")
 	if status, body, _ := p.ask("GET", "/v1/nearby?lat=52&lng=13.4&radius=50km&limit=100", "", ""); status != 200 ||
@@ -287,8 +289,8 @@ func TestServeRefusesABadDatabase(t *testing.T) {
 	}
 }
 
-// A node of several regions tries its database for a while. Meanwhile it says once what is wrong, and it takes none whose commits wait for no
-// standby's disk.
+// With several regions, a node retries its database for a while and logs the problem once. It refuses a database whose
+// commits do not wait for a standby's disk.
 func TestServeSaysWhatItsDatabaseLacks(t *testing.T) {
 	primary, _ := startDatabase(t)
 	sql := func(text string) {
@@ -332,7 +334,7 @@ func TestServeSaysWhatItsDatabaseLacks(t *testing.T) {
 		"ALTER ROLE shortline SET synchronous_commit = on",
 	} {
 		wait("WARN", faults[i])
-		wait("DEBUG", faults[i]) // it was tried again
+		wait("DEBUG", faults[i]) // the node has retried
 		sql(next)
 	}
 	wait("INFO", "database opened")

@@ -9,8 +9,8 @@ import (
 	"testing"
 )
 
-// A node without its database has reads answered by a region behind a proxy, far beyond the limit of its address.
-// With SHORTLINE_TEST_OLD, a node of that release asks and answers too, within the default limit.
+// A node without its database relays reads to a region behind a proxy, far beyond the rate limit for its address. With
+// SHORTLINE_TEST_OLD, a node of that release also sends and answers relayed reads, within the default limit.
 func TestRelayThroughAProxy(t *testing.T) {
 	t.Setenv("SHORTLINE_CLUSTER_KEY", "a secret of the test's own")
 	old := os.Getenv("SHORTLINE_TEST_OLD")

@@ -31,7 +31,7 @@ import (
 	"github.com/shortline/shortline/internal/node"
 )
 
-// TestMain lets the test binary stand in for the program, so that tests run real processes of what is being tested.
+// TestMain lets the test binary act as the program, so that tests can run it as real processes.
 func TestMain(m *testing.M) {
 	if os.Getenv("SHORTLINE_TEST_MAIN") == "1" {
 		_ = os.Unsetenv("SHORTLINE_TEST_MAIN")
@@ -42,7 +42,7 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// command is a command line of the program as a process of its own.
+// command prepares to run the program as a separate process.
 func command(t *testing.T, args ...string) *exec.Cmd {
 	t.Helper()
 	cmd := exec.Command(os.Args[0], args...)
@@ -51,7 +51,7 @@ func command(t *testing.T, args ...string) *exec.Cmd {
 	return cmd
 }
 
-// process is a node that runs as a process of its own.
+// process is a node that runs as a separate process.
 type process struct {
 	t      *testing.T
 	cmd    *exec.Cmd
@@ -67,7 +67,7 @@ func start(t *testing.T, data string, args ...string) *process {
 	return startProgram(t, os.Args[0], data, args...)
 }
 
-// startProgram is start of another program, such as that of a release.
+// startProgram is like start for another program, such as an earlier release.
 func startProgram(t *testing.T, program, data string, args ...string) *process {
 	t.Helper()
 	p := &process{t: t, stderr: new(safeBuffer), exited: make(chan error, 1)}
@@ -109,7 +109,7 @@ func startProgram(t *testing.T, program, data string, args ...string) *process {
 	return p
 }
 
-// stop ends the node as an operator does and checks that it ends well.
+// stop stops the node as an operator would, and checks that it exits cleanly.
 func (p *process) stop() {
 	p.t.Helper()
 	if err := p.cmd.Process.Signal(syscall.SIGTERM); err != nil {
@@ -120,7 +120,7 @@ func (p *process) stop() {
 	}
 }
 
-// do sends a request with the admin key; a status of 0 stands for an answer that never came.
+// do sends a request with the admin key. Status 0 means that no response came.
 func (p *process) do(method, path, contentType, body string, header ...string) (int, []byte) {
 	req, err := http.NewRequest(method, p.api+path, strings.NewReader(body))
 	if err != nil {
@@ -183,7 +183,7 @@ func TestServeStartsAndStops(t *testing.T) {
 	}
 	p.stores(3)
 	p.do("POST", "/v1/stores/s1/queue", "application/json", `{"length":7}`)
-	p.stop() // only then all of stderr has been read
+	p.stop() // stderr is complete only after this
 	if said := p.stderr.String(); strings.Contains(said, p.key) || strings.Count(said, node.AdminKeyFile) == 0 {
 		t.Errorf("a log has the admin key, or does not say where it is:\n%s", said)
 	}
@@ -198,7 +198,7 @@ func TestServeStartsAndStops(t *testing.T) {
 	}
 }
 
-// A crash between the file and the database leaves a key file whose key is not valid yet; the next start takes it up.
+// A crash between writing the key file and the database leaves a key that is not valid yet. The next start adopts it.
 func TestServeTakesUpTheKeyFile(t *testing.T) {
 	data := t.TempDir()
 	_, secret, err := shortline.NewKey("x", []shortline.Scope{shortline.ScopeAdmin}, nil, time.Now())
@@ -272,9 +272,9 @@ func TestServeRefusesWhatCannotWork(t *testing.T) {
 	}
 }
 
-// What is acknowledged survives SIGKILL, and nothing is applied twice: writers add one to a store of their own again and
-// again, each time with a new Idempotency-Key; the node is killed while they do; after the restart each sends the write
-// whose answer it did not get again with the same key. Then every length must be exactly the number of writes.
+// Acknowledged writes survive SIGKILL, and none is applied twice. Each writer keeps adding one to its own store, each
+// time with a new Idempotency-Key. The node is killed meanwhile. After the restart, each writer retries its unanswered
+// write with the same key. Every length must then equal the number of writes.
 func TestAcknowledgedWritesSurviveKill(t *testing.T) {
 	const writers = 32
 	total, runs := 10_000, 2
@@ -332,7 +332,7 @@ func TestAcknowledgedWritesSurviveKill(t *testing.T) {
 	}
 }
 
-// The real file goes in by the real command, twice, and real questions get the answers of brute force.
+// The real command imports a file of real stores twice. Queries must then give the same answers as brute force.
 func TestImportRealStores(t *testing.T) {
 	path, err := filepath.Abs("../../../shared/data/starbucks.csv")
 	if err != nil {
@@ -421,7 +421,7 @@ func haversine(lat1, lng1, lat2, lng2 float64) float64 {
 	return 2 * 6_371_008.8 * math.Atan2(math.Sqrt(a), math.Sqrt(1-a))
 }
 
-// The demo has life in it at once, and the three lines that newcomers are shown work when pasted.
+// The demo has queue reports from the start, and the three commands shown to newcomers work when pasted.
 func TestDemoSuggestionsWorkWhenPasted(t *testing.T) {
 	if _, err := exec.LookPath("curl"); err != nil {
 		t.Skip("SKIPPED: curl is not installed")
@@ -453,8 +453,8 @@ func TestDemoSuggestionsWorkWhenPasted(t *testing.T) {
 	}
 }
 
-// Nothing that a client sends is an address that a node follows: a server that is named in every field of imports, stores and reports, and in
-// headers, hears nothing.
+// A node never connects to an address that a client sends. The test names a server in headers and in every field of
+// imports, stores and reports. That server must get no request.
 func TestNodesFollowNoAddressOfClients(t *testing.T) {
 	var heard atomic.Int64
 	lure := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { heard.Add(1) }))
@@ -495,7 +495,7 @@ func TestNodesFollowNoAddressOfClients(t *testing.T) {
 			t.Errorf("%s %s %s: %d %s, want %s", test.method, test.path, test.body, status, body, test.want)
 		}
 	}
-	p.stop() // what it does aside has ended
+	p.stop() // ends the node's background work
 	if n := heard.Load(); n > 0 {
 		t.Errorf("the node went %d times where a client told it to", n)
 	}

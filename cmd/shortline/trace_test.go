@@ -65,7 +65,7 @@ func newOTLPReceiver(t *testing.T) *otlpReceiver {
 	return r
 }
 
-// trace returns the spans of the trace that has a request with that id at its door.
+// trace returns the spans of the trace whose incoming request has this id.
 func (r *otlpReceiver) trace(request string) (of []receivedSpan) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -85,7 +85,7 @@ func (r *otlpReceiver) trace(request string) (of []receivedSpan) {
 	return of
 }
 
-// tree draws spans below each other, children in order of their beginning.
+// tree draws the spans as a tree, with children ordered by start time.
 func tree(spans []receivedSpan) string {
 	slices.SortStableFunc(spans, func(a, b receivedSpan) int {
 		return int(int64(a.GetStartTimeUnixNano() - b.GetStartTimeUnixNano()))
@@ -109,9 +109,11 @@ func tree(spans []receivedSpan) string {
 	return b.String()
 }
 
-// A trace of one write from ap-southeast shows every hop: the request there, the wait in the forwarder's batch, the request to
-// a node of the primary region, the wait in its batch and the commit, and that the node waited until its own memory had the
-// change, and who applied it.
+// The trace of one write from ap-southeast shows every hop:
+//
+//   - the request there, and its wait in the forwarder's batch;
+//   - the request to a node of the primary region, the wait in that node's batch, and the commit;
+//   - the node's wait until its own memory has the change, and who applied it.
 func (w *world) testTrace(r *otlpReceiver) {
 	want := `POST /v1/stores/:id/queue @ap-southeast-1
   forward @ap-southeast-1
@@ -125,7 +127,7 @@ func (w *world) testTrace(r *otlpReceiver) {
 `
 	var got string
 	var spans []receivedSpan
-	for attempt := range 10 { // a node whose memory had the change before the answer came did not have to wait for it
+	for attempt := range 10 { // retry: a node does not wait if the change arrives before the response
 		request := fmt.Sprintf("traced-write-%d", attempt)
 		w.tracedWrite(request, attempt)
 		w.eventually("the commit's span has come", func() bool {
@@ -152,7 +154,7 @@ func (w *world) testTrace(r *otlpReceiver) {
 	}
 }
 
-// strangerTrace is a trace of somebody who is not trusted: one of our own begins, with a link to it.
+// strangerTrace is the trace id of an untrusted caller. The node starts its own trace, with a link to this one.
 const strangerTrace = "0af7651916cd43dd8448eb211c80319c"
 
 func (w *world) tracedWrite(request string, length int) {

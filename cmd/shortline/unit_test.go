@@ -7,7 +7,8 @@ import (
 	"testing"
 )
 
-// On a machine where the package's unit runs, "config check" and "doctor" look at what that reads, unless they are told of other settings.
+// On a machine that runs the packaged unit, "config check" and "doctor" check the unit's settings, unless they are
+// given others.
 func TestSettingsOfTheUnit(t *testing.T) {
 	dir := t.TempDir()
 	for name, text := range map[string]string{
@@ -24,7 +25,7 @@ func TestSettingsOfTheUnit(t *testing.T) {
 	for _, c := range []struct {
 		env  map[string]string
 		s    subject
-		want string // in what is found; "" : not looked at
+		want string // a substring of the findings; "": not checked
 	}{
 		{nil, subject{name: "serve"}, "eu west"},
 		{map[string]string{"SHORTLINE_KEY": "sl_x"}, subject{name: "serve"}, "eu west"},

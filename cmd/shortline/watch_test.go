@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// awaitText waits until text is there.
+// awaitText waits until the buffer contains text.
 func awaitText(t *testing.T, b *safeBuffer, text string) {
 	t.Helper()
 	for end := time.Now().Add(30 * time.Second); !strings.Contains(b.String(), text); time.Sleep(5 * time.Millisecond) {
