@@ -1,12 +1,11 @@
-// Package almanac tells what a clock and a calendar on the wall of a store would: the time zone of a place, its
-// country, and the public holidays there.
+// Package almanac finds the time zone, the country and the public holidays of a place.
 //
-// It promises the same answer for the same place in every process of one version, and answers from memory. Everything
-// may be called from many goroutines.
+// It answers from memory. Every process of the same version gives the same answer for the same place. Everything is
+// safe for concurrent use.
 package almanac
 
-// Zone is the IANA time zone at a place, "" at sea. The first call reads the map of the zones, which takes some
-// tenths of a second and stays in memory.
+// Zone returns the IANA time zone of a place, or "" at sea. The first call loads the zone map, which takes a few tenths
+// of a second. The map then stays in memory.
 func Zone(lat, lng float64) string {
 	m := theMap()
 	if i := m.at(lat, lng); i >= 0 {

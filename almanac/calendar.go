@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// Years that calendars cover. Laws change: those of a past that is not here, and of a far future, are not known.
+// Calendars cover these years. Laws change, so holidays of earlier and later years are unknown.
 const (
 	firstYear = 2024
 	lastYear  = 2040
@@ -41,14 +41,14 @@ var daysBefore = [12]int{0, 31, 59, 90, 120, 151, 181, 212, 243, 273, 304, 334}
 // dayOfYear counts from 0.
 func dayOfYear(year int, month time.Month, day int) int {
 	n := daysBefore[month-1] + day - 1
-	if month > time.February && year%4 == 0 { // none of the years covered is an exception
+	if month > time.February && year%4 == 0 { // the century rule affects no covered year
 		n++
 	}
 	return n
 }
 
-// add enters the days of a rule; a later one counts more. It returns false where the rule cannot be read; holidays.txt
-// says what one looks like.
+// add enters the days of a rule. Later rules override earlier ones. It returns false if the rule cannot be parsed.
+// holidays.txt describes the syntax.
 func (c *calendar) add(rule string) bool {
 	rule, doubt := strings.CutPrefix(rule, "?")
 	rule, not := strings.CutPrefix(rule, "-")
@@ -154,7 +154,7 @@ func easter(year int) time.Time {
 	return time.Date(year, time.Month(n/31), n%31+1, 0, 0, 0, 0, time.UTC)
 }
 
-// orthodoxEaster is Easter Sunday of the Julian calendar, as a day of the Gregorian one, which is 13 days ahead until
+// orthodoxEaster returns the Julian Easter Sunday as a Gregorian date. The Gregorian calendar is 13 days ahead until
 // 2099.
 func orthodoxEaster(year int) time.Time {
 	d := (19*(year%19) + 15) % 30

@@ -12,13 +12,13 @@ import (
 	"sync"
 )
 
-// coarseData is the map of the zones at a glance: which countries reach into each cell. It is written by TestCoarseMap.
-// Unpacked it is a line for each set of countries, an empty line, and the number of its line for each cell.
+// coarseData lists the countries that reach into each cell of the zone map. TestCoarseMap writes it. Decompressed, it
+// has one line for each set of countries, then an empty line, then each cell's line number.
 //
 //go:embed coarse.bin
 var coarseData []byte
 
-// coarseMap takes 2 MB and a hundredth of a second, a small part of what the map of the zones does.
+// coarseMap takes 2 MB and loads in 10 ms. The full zone map needs much more of both.
 type coarseMap struct {
 	sets  [][]string // of countries, and of zones that territories name
 	cells []uint16
@@ -28,7 +28,7 @@ var theCoarseMap = sync.OnceValue(func() *coarseMap {
 	data, err := io.ReadAll(flate.NewReader(bytes.NewReader(coarseData)))
 	text, cells, ok := bytes.Cut(data, []byte("\n\n"))
 	if err != nil || !ok || len(cells) != 2*columns*rows {
-		panic("almanac: coarse.bin is damaged") // it is part of the program, and tested
+		panic("almanac: coarse.bin is damaged") // the file is embedded and tested
 	}
 	m := &coarseMap{cells: make([]uint16, columns*rows)}
 	for line := range strings.Lines(string(text)) {
@@ -40,12 +40,12 @@ var theCoarseMap = sync.OnceValue(func() *coarseMap {
 	return m
 })
 
-// besideCell is how far beyond a cell a place may lie, in degrees: many coordinates are those of a town.
+// besideCell is how far outside a cell a place may lie, in degrees. Many coordinates only locate the town.
 const besideCell = 0.05
 
-// MayLieIn tells whether a place can lie in a country, "" for any: whether the country, or a territory of it, reaches
-// into the same quarter of a degree or close to it. Unlike InCountry it does without the map of the zones. A false
-// answer is worth a warning.
+// MayLieIn reports whether a place can lie in a country ("" means any country). It can if the country or one of its
+// territories reaches into or near the place's quarter-degree cell. Unlike InCountry, it does not load the zone map. A
+// false result is worth a warning.
 func MayLieIn(lat, lng float64, country string) bool {
 	if !(math.Abs(lat) <= 90 && math.Abs(lng) <= 180) {
 		return false
@@ -61,7 +61,7 @@ func MayLieIn(lat, lng float64, country string) bool {
 	return false
 }
 
-// reaches tells whether a country, or any where it is "", has a part of the cell of a place.
+// reaches reports whether a country covers part of a place's cell. "" means any country.
 func (m *coarseMap) reaches(country string, lat, lng float64) bool {
 	column, row := (toUnits(lng)-westmost)/cellUnits, (toUnits(lat)-southmost)/cellUnits
 	there := m.sets[m.cells[row*columns+column]]

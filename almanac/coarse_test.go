@@ -11,7 +11,7 @@ import (
 	"testing"
 )
 
-// drawCoarse makes the coarse map of the map of the zones.
+// drawCoarse derives the coarse map from the zone map.
 func drawCoarse() []byte {
 	m := theMap()
 	special := strings.Fields(strings.Join([]string{territories["RU"], territories["TR"]}, " "))
@@ -48,12 +48,12 @@ func drawCoarse() []byte {
 		}
 		cells = binary.LittleEndian.AppendUint16(cells, n)
 	}
-	// The first line is empty, so a blank goes there: an empty line ends the list.
+	// An empty line ends the list, so the empty first set is written as a space.
 	lines[0] = " "
 	return slices.Concat([]byte(strings.Join(lines, "\n")+"\n\n"), cells)
 }
 
-// TestCoarseMap compares the coarse map with the one that it is drawn from; with SHORTLINE_TEST_UPDATE=1 it writes it.
+// TestCoarseMap compares the coarse map with the zone map. SHORTLINE_TEST_UPDATE=1 rewrites the coarse map.
 func TestCoarseMap(t *testing.T) {
 	want := drawCoarse()
 	if os.Getenv("SHORTLINE_TEST_UPDATE") == "1" {

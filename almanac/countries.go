@@ -8,16 +8,16 @@ import (
 	"sync"
 )
 
-// countriesText has a line for each country, which may go on indented: its codes with two and three letters, then its
-// names in English, in its own languages, and in those of Western Europe. They are the Unicode CLDR's (see NOTICE),
-// and some more that people use.
+// countriesText has one line for each country. An indented line continues the previous one. A line has the two-letter
+// and three-letter codes, then the names in English, in the country's own languages, and in those of Western Europe.
+// The names come from the Unicode CLDR (see NOTICE), plus some in common use.
 //
 //go:embed countries.txt
 var countriesText string
 
-// countryNames has the code of each country by its codes and names, folded.
+// countryNames maps folded codes and names to the country's code.
 var countryNames = sync.OnceValue(func() map[string]string {
-	all := map[string]string{"uk": "GB", "el": "GR"} // what the EU says
+	all := map[string]string{"uk": "GB", "el": "GR"} // the EU's codes
 	country := ""
 	for line := range strings.Lines(countriesText) {
 		names := strings.TrimSpace(line)
@@ -35,18 +35,18 @@ var countryNames = sync.OnceValue(func() map[string]string {
 	return all
 })
 
-// CountryNamed is the ISO 3166 code of a country that people name by a code, or by its name in English, its own or a
-// language of Western Europe; "" where it is not known. Kosovo is XK.
+// CountryNamed returns the ISO 3166 code of a country, or "" if the name is unknown. It accepts a code, or a name in
+// English, the country's own language or a language of Western Europe. Kosovo is XK.
 func CountryNamed(name string) string {
 	return countryNames()[fold(name)]
 }
 
-// Country is the ISO 3166 code (two capitals) of the country at a place, "" at sea. Close to a border it may be the
-// neighbour's: borders are drawn to some 100 m. Kosovo counts as RS.
+// Country returns the ISO 3166 code (two capitals) of the country at a place, or "" at sea. Borders are accurate to
+// about 100 m, so close to one it may return the neighbour. Kosovo counts as RS.
 func Country(lat, lng float64) string { return countryIn(Zone(lat, lng), lat, lng) }
 
-// countryIn is the country of a place in a zone. A zone lies in one country, but for the north of Vietnam, which has
-// the clock of Bangkok, and Laos in between.
+// countryIn returns the country of a place in a zone. Each zone lies in one country, except that northern Vietnam uses
+// Bangkok's zone. Laos lies between the two.
 func countryIn(zone string, lat, lng float64) string {
 	if zone == "Asia/Bangkok" && (lat > 19 && lng > 101.7 || lat > 16.5 && lng > 104.9) {
 		return "VN"
@@ -54,12 +54,12 @@ func countryIn(zone string, lat, lng float64) string {
 	return zoneCountries()[zone]
 }
 
-// nearBorder is how far a place may lie beyond a border before it counts as abroad: many coordinates are those of a
+// nearBorder is how far a place may lie beyond a border before it counts as abroad. Many coordinates only locate the
 // town.
 const nearBorder = 5000.0 // metres
 
-// InCountry tells whether a place can be said to lie in a country: within it or up to 5 km beyond its border, or in a
-// territory that belongs to it or that it holds. A false answer is worth a warning.
+// InCountry reports whether a place lies in a country, up to 5 km beyond its border, or in a territory that the country
+// owns or controls. A false result is worth a warning.
 func InCountry(lat, lng float64, country string) bool {
 	if holds(country, lat, lng) {
 		return true
@@ -77,8 +77,7 @@ func InCountry(lat, lng float64, country string) bool {
 	return false
 }
 
-// territories have codes of their own, and addresses there may name the country that they belong to, or that holds
-// them.
+// territories have their own codes, but addresses there may name the country that owns or controls them.
 var territories = map[string]string{
 	"AU": "CC CX HM NF", "CN": "HK MO TW", "DK": "FO GL", "FI": "AX", "FR": "BL GF GP MF MQ NC PF PM RE TF WF YT",
 	"GB": "AI BM FK GG GI GS IM IO JE KY MS PN SH TC VG", "IL": "PS", "MA": "EH", "NL": "AW BQ CW SX", "NO": "BV SJ",

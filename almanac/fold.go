@@ -7,8 +7,7 @@ import (
 	"golang.org/x/text/unicode/norm"
 )
 
-// fold brings a name into the form in which names are compared: small letters without accents, and digits. "&" is
-// "and".
+// fold normalizes a name for comparison. It keeps digits and lower-case letters without accents. "&" becomes "and".
 func fold(name string) string {
 	return strings.Map(func(r rune) rune {
 		switch {

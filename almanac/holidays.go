@@ -14,14 +14,14 @@ import (
 //go:embed holidays.txt
 var holidaysText string
 
-// country is what is known of a country's holidays.
+// country holds a country's holidays.
 type country struct {
 	rules     []string
-	calendar  *calendar // where the region is not known
+	calendar  *calendar // used if the region is unknown
 	regions   []region
-	names     map[string]int // of regions: their codes and names, folded
-	towns     map[string]int // of regions: some of their towns, folded
-	postcodes map[string]int // of regions: how they begin
+	names     map[string]int // regions by folded code or name
+	towns     map[string]int // regions by the folded names of some towns
+	postcodes map[string]int // regions by postcode prefix
 }
 
 type region struct {
@@ -30,12 +30,11 @@ type region struct {
 	calendar *calendar
 }
 
-// Of returns the holidays at a store: those of its country, and of its region where the address tells. Stores with
-// the same key share one. It is nil where nothing is known.
+// Of returns the holidays at a store: those of its country, and those of its region if the address identifies one.
+// Stores with the same key share a calendar. The calendar is nil if nothing is known.
 //
-// The country is the one that the address names, else that of the place. The region comes from the address: its
-// state, else its postcode or a large town. Where none of them tells, a day that is a holiday in some regions only is
-// not known.
+// The country comes from the address, or else from the coordinates. The region comes from the address's state, or else
+// its postcode or a large town. Without a region, a day that is a holiday only in some regions counts as unknown.
 func Of(s *shortline.Store) (calendar shortline.Almanac, key string) {
 	var address shortline.Address
 	if s.Address != nil {
@@ -55,8 +54,8 @@ func Of(s *shortline.Store) (calendar shortline.Almanac, key string) {
 	return c.calendar, code
 }
 
-// regionOf finds the region that an address names, or -1. A part of a region, such as a town with days of its own,
-// counts more than the region.
+// regionOf finds the region that an address names, or -1. A part of a region, such as a town with its own holidays,
+// takes precedence over the region.
 func (c *country) regionOf(a *shortline.Address) int {
 	if len(c.regions) == 0 {
 		return -1
@@ -87,7 +86,7 @@ func (c *country) placeOf(a *shortline.Address) int {
 	return -1
 }
 
-// longestStart is the length of the longest beginning of a postcode in holidays.txt.
+// longestStart is the length of the longest postcode prefix in holidays.txt.
 const longestStart = 5
 
 // holidays has the countries of holidays.txt by their codes.
@@ -112,7 +111,7 @@ func readHolidays(text string) map[string]*country {
 	for _, c := range all {
 		c.calculate()
 	}
-	for code, owned := range territories { // Guadeloupe is a region of France, and has a country code of its own
+	for code, owned := range territories { // Guadeloupe is a region of France with its own country code.
 		for territory := range strings.FieldsSeq(owned) {
 			if c := all[code]; c != nil && all[territory] == nil {
 				if i, ok := c.names[strings.ToLower(territory)]; ok {
@@ -146,7 +145,7 @@ func (c *country) addRegion(r region, names, postcodes string) {
 	}
 }
 
-// entries joins the lines that go on, and leaves out comments and empty ones.
+// entries joins continuation lines, and drops comments and empty lines.
 func entries(text string) []string {
 	var all []string
 	for line := range strings.Lines(text) {
@@ -161,8 +160,8 @@ func entries(text string) []string {
 	return all
 }
 
-// calculate makes the calendars. Where the region is not known, what all of them have is a holiday, and what some
-// have is in doubt.
+// calculate builds the calendars. For an unknown region, a day is a holiday if all regions have it, and is in doubt if
+// only some do.
 func (c *country) calculate() {
 	c.calendar = newCalendar(c.rules)
 	for i := range c.regions {

@@ -12,13 +12,13 @@ import (
 
 type address = shortline.Address
 
-// Days of 2024 to 2028 as the law of the place has them.
+// Holidays from 2024 to 2028 match local law.
 func TestHoliday(t *testing.T) {
 	for _, c := range []struct {
 		address address
 		key     string
 		yes     string // holidays
-		no      string // none
+		no      string // ordinary days
 		unknown string
 	}{
 		{address{Country: "DE"}, "DE", "2026-12-25 2025-10-03", "2026-12-24", "2026-01-06 2026-10-31"},
@@ -81,7 +81,7 @@ func TestOfPlace(t *testing.T) {
 	}
 }
 
-// Every rule can be read, and every region belongs to a country that is named like the others.
+// Every rule parses, and every country code is known.
 func TestHolidayRules(t *testing.T) {
 	for code, c := range holidays() {
 		if CountryNamed(code) != code {

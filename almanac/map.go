@@ -7,16 +7,16 @@ import (
 	tzdata "github.com/ringsaturn/tzf-rel-lite"
 )
 
-// zoneMap finds the zone of a place. The Earth is cut into cells of a quarter of a degree. Most lie in one zone. The
-// others know, of each zone that reaches into them, the borders within the cell and whether the cell's south-west
-// corner belongs to it. So a look-up walks from that corner to the place and counts the borders on the way.
+// zoneMap finds the zone of a place. The Earth is cut into cells of a quarter of a degree. Most cells lie in one zone.
+// The others store two things for each of their zones: its borders within the cell, and whether it contains the cell's
+// south-west corner. A lookup walks from that corner to the place and counts the borders that it crosses.
 //
-// A unit is half of 0.00001°. Borders have even coordinates, corners and places odd ones, so no walk meets the end of
-// a border.
+// A unit is half of 0.00001°. Borders have even coordinates, and corners and places have odd ones. So a walk never hits
+// the endpoint of a border.
 type zoneMap struct {
-	zones  []string // by name
+	zones  []string // sorted by name
 	points []point
-	cells  []uint32 // whole and a zone, or the index of the first part
+	cells  []uint32 // a zone with the flag whole, or the index of the first part
 	parts  []part
 	edges  []uint32 // a border runs from points[edge] to the next point
 }
@@ -25,10 +25,10 @@ type point struct{ x, y int32 }
 
 // part is a zone's share of a cell.
 type part struct {
-	from, to uint32 // of edges
+	from, to uint32 // a range of edges
 	zone     uint16
 	corner   bool // the corner is in the zone
-	last     bool // of its cell
+	last     bool // the last part of its cell
 }
 
 const (
@@ -43,13 +43,13 @@ const (
 	sea   = 1<<32 - 1
 )
 
-// theMap is made when it is first asked for: it takes a tenth of a second, and memory that many nodes never need.
+// theMap is built on first use. It takes a tenth of a second, and memory that many nodes never need.
 var theMap = sync.OnceValue(func() *zoneMap { return newZoneMap(tzdata.LiteCompressData) })
 
 func toUnits(degrees float64) int32 { return int32(math.Floor(degrees*unitsPerDegree/2))*2 + 1 }
 
-// at is the index of the zone at a place, or -1 at sea. Near a border, where the drawn zones may leave a gap, it is
-// the nearest one.
+// at returns the index of the zone at a place, or -1 at sea. The drawn zones may leave a gap at a border. There it
+// returns the nearest zone.
 func (m *zoneMap) at(lat, lng float64) int {
 	if !(math.Abs(lat) <= 90 && math.Abs(lng) <= 180) {
 		return -1
@@ -119,7 +119,7 @@ func (m *zoneMap) nearest(parts []part, p point) int {
 	return zone
 }
 
-// distance2 is the square of the distance from p to the line between a and b, where a unit of x is shrunk.
+// distance2 returns the squared distance from p to the segment from a to b. x is scaled by shrink.
 func distance2(a, b, p point, shrink float64) float64 {
 	dx, dy := float64(b.x-a.x)*shrink, float64(b.y-a.y)
 	px, py := float64(p.x-a.x)*shrink, float64(p.y-a.y)

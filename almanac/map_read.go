@@ -49,7 +49,7 @@ func appendRings(rings [][]byte, polygon []byte) [][]byte {
 	return rings
 }
 
-// fields yields the values of one field of a message, where they are bytes.
+// fields yields the values of one field of a message, if their wire type is bytes.
 func fields(message []byte, number protowire.Number) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		for len(message) > 0 {
@@ -71,11 +71,11 @@ func fields(message []byte, number protowire.Number) iter.Seq[[]byte] {
 	}
 }
 
-// drawing is a map that is being made.
+// drawing is a map under construction.
 type drawing struct {
 	zoneMap
 	shares  []share
-	corners []bool // those in the zone that is being added; all false between two
+	corners []bool // the corners inside the zone being added; all false between zones
 }
 
 // share is a part and its cell.
@@ -87,7 +87,7 @@ type share struct {
 // crossed is a border in a cell.
 type crossed struct{ cell, edge uint32 }
 
-// add draws a zone. A place belongs to it if an odd number of its rings go around the place, so holes need no care.
+// add draws a zone. A place belongs to it if an odd number of its rings enclose the place. This handles holes too.
 func (d *drawing) add(zone uint16, rings [][]byte) {
 	var borders []crossed
 	var turns []uint32
@@ -144,7 +144,7 @@ func appendTurns(turns []uint32, a, b point) []uint32 {
 	return turns
 }
 
-// finish lays the parts of each cell side by side. Where zones overlap, the first by name counts.
+// finish stores the parts of each cell contiguously. Where zones overlap, the first by name wins.
 func (d *drawing) finish() *zoneMap {
 	slices.SortFunc(d.shares, func(a, b share) int {
 		return cmp.Or(cmp.Compare(a.cell, b.cell), cmp.Compare(a.part.zone, b.part.zone))

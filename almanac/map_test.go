@@ -7,7 +7,7 @@ import (
 	tzdata "github.com/ringsaturn/tzf-rel-lite"
 )
 
-// The map finds what counting all borders of each zone finds.
+// The map agrees with a brute-force count of each zone's borders.
 func TestMapAgainstAllBorders(t *testing.T) {
 	m := theMap()
 	rings := map[string][][]point{}
@@ -100,7 +100,7 @@ func BenchmarkZone(b *testing.B) {
 	m := theMap()
 	r := rand.New(rand.NewPCG(3, 4))
 	places := make([]point, 1<<12)
-	for i := range places { // where the borders are, as the people are
+	for i := range places { // where both borders and people are dense
 		places[i] = m.points[r.IntN(len(m.points))]
 		places[i].x += int32(r.IntN(unitsPerDegree))
 	}

@@ -7,9 +7,9 @@ import (
 	"github.com/shortline/shortline"
 )
 
-// WithSun adds the sun of a place to a calendar, which may be nil. It is for stores whose hours ask for the sun, as
-// shortline.Hours.AsksSun tells. clock is the zone of the place. Times are right to about two minutes, on flat land
-// and away from the poles.
+// WithSun adds a place's sun times to a calendar, which may be nil. Use it for stores whose hours depend on the sun
+// (see shortline.Hours.AsksSun). clock is the place's zone. Times are accurate to about two minutes, on flat land and
+// away from the poles.
 func WithSun(calendar shortline.Almanac, lat, lng float64, clock *time.Location) shortline.Almanac {
 	return &sun{calendar: calendar, lat: lat, lng: lng, clock: clock}
 }
@@ -27,20 +27,20 @@ func (s *sun) Holiday(year int, month time.Month, day int) (holiday, known bool)
 	return s.calendar.Holiday(year, month, day)
 }
 
-// SunTimes is shortline.Sun. Where the sun does not set it is up for the 24 hours around noon. Where it does not
-// rise, it does both at noon.
+// SunTimes implements shortline.Sun. If the sun does not set, it is up for the 24 hours around noon. If it does not
+// rise, sunrise and sunset are both at noon.
 func (s *sun) SunTimes(year int, month time.Month, day int) (minutes [4]int, known bool) {
 	const (
 		twilight = -6     // degrees above the horizon at dawn and dusk
-		edge     = -0.833 // and when the upper edge of the sun is seen, through the air
+		edge     = -0.833 // the same when the sun's upper edge appears, with refraction
 		tilt     = 23.44  // of the earth's axis
 	)
 	noon := time.Date(year, month, day, 12, 0, 0, 0, time.UTC)
 	epoch := time.Date(2000, 1, 1, 12, 0, 0, 0, time.UTC)
-	days := noon.Sub(epoch).Hours()/24 - s.lng/360 // until noon by the mean sun
+	days := noon.Sub(epoch).Hours()/24 - s.lng/360 // until mean solar noon
 	anomaly := 357.529 + 0.9856003*days
 	longitude := anomaly + 282.937 + 1.915*sin(anomaly) + 0.02*sin(2*anomaly) // of the sun, seen from the earth
-	days += 0.0053*sin(anomaly) - 0.0069*sin(2*longitude)                     // until noon by the real one
+	days += 0.0053*sin(anomaly) - 0.0069*sin(2*longitude)                     // until true solar noon
 	height := sin(longitude) * sin(tilt)                                      // the sine of its declination
 
 	highest := epoch.Add(time.Duration(days * 24 * float64(time.Hour))).In(s.clock)

@@ -9,8 +9,8 @@ import (
 	"github.com/shortline/shortline"
 )
 
-// zonesText has a line for each zone of a real place, after its country. It is the table zone.tab of the IANA time
-// zone database, release 2025b, without coordinates and comments. It is in the public domain.
+// zonesText has one line for each zone of a real place: the country, then the zone. It is the table zone.tab of the
+// IANA time zone database, release 2025b, without coordinates and comments. It is in the public domain.
 //
 //go:embed zones.txt
 var zonesText string
@@ -20,7 +20,7 @@ var zonesText string
 //go:embed zones_old.txt
 var oldZonesText string
 
-// windowsText has the zone that each of Windows' names stands for in the country it is named after, from the Unicode
+// windowsText maps each Windows zone name to the zone in the country that it is named after. It comes from the Unicode
 // CLDR 48 (see NOTICE).
 //
 //go:embed zones_windows.txt
@@ -36,15 +36,14 @@ var zoneCountries = sync.OnceValue(func() map[string]string {
 	return all
 })
 
-// ZoneOf is the IANA time zone whose clock a store keeps. derived tells that it is that of its place, and not its own.
+// ZoneOf returns a store's IANA time zone. derived is true if the zone comes from the store's coordinates.
 //
-// The zone of a real place is taken as given: "Europe/Berlin", "US/Eastern". The place decides where there is none,
-// and where there is an offset, an abbreviation or a name of Windows: "+02:00", "EST", "CET", "Eastern Standard
-// Time". These say little about summer time, or about the country. "UTC" is among them: programs fill it in where
-// nobody chose, and where it is the clock on the wall, the zone of the place has the same time. If the place has no
-// zone either, they count for what they are.
+// The zone of a real place is taken as given: "Europe/Berlin", "US/Eastern". The coordinates decide if the store gives
+// no zone, or only an offset, an abbreviation or a Windows name: "+02:00", "EST", "CET", "Eastern Standard Time". These
+// say little about daylight saving or the country. The same goes for "UTC": programs fill it in as a default, and if it
+// really is the local time, the derived zone agrees. If the coordinates have no zone, such names are taken literally.
 //
-// It takes less than a microsecond where the store names its zone, and what Zone takes otherwise.
+// It takes less than a microsecond if the store names its zone, and otherwise as long as Zone.
 func ZoneOf(s *shortline.Store) (zone string, derived bool) {
 	if _, ok := zoneCountries()[s.Timezone]; ok {
 		return s.Timezone, false
@@ -62,22 +61,21 @@ func ZoneOf(s *shortline.Store) (zone string, derived bool) {
 	return own.name, false
 }
 
-// ZoneNamed is the IANA time zone that people or programs mean by a text: "(UTC+01:00) Europe/Berlin", "america/new
-// york", "GMT Standard Time", "PST", "+02:00". ok is false where it is none. zone is "" where the text is an offset
-// that has no zone of its own, such as "+05:30": the place has to tell.
+// ZoneNamed returns the IANA time zone that a text means: "(UTC+01:00) Europe/Berlin", "america/new york", "GMT
+// Standard Time", "PST", "+02:00". ok is false if the text is not a zone. zone is "" for an offset without a zone of
+// its own, such as "+05:30". Then the coordinates must decide.
 //
-// Where the place is known, ZoneOf is the better judge of the same text: "MST" is another clock in Phoenix than in
-// Denver.
+// Prefer ZoneOf if the place is known: "MST" means different times in Phoenix and Denver.
 func ZoneNamed(text string) (zone string, ok bool) {
 	z := readZone(text)
 	return z.name, z.known
 }
 
-// zoneText is what a text says of a zone.
+// zoneText is the result of parsing a zone's name.
 type zoneText struct {
 	name  string
-	known bool // the text is a zone, be it without a name
-	real  bool // it is that of a real place
+	known bool // the text is a zone, perhaps one without a name
+	real  bool // it is the zone of a real place
 }
 
 // offsetText finds an offset, alone or before a name: "UTC+2", "(GMT-05:00) Eastern Time", "+0200".
@@ -105,7 +103,7 @@ func readZone(text string) zoneText {
 	return zoneText{}
 }
 
-// namedZone looks a name up, as it is and without an end that says little.
+// namedZone looks up a name, first as it is and then without a suffix such as "Standard Time".
 func namedZone(name string) zoneText {
 	key := fold(name)
 	if key == "" {
@@ -124,7 +122,7 @@ func namedZone(name string) zoneText {
 	return zoneText{}
 }
 
-// offsetZone is the zone of an offset in whole hours, whose name counts westward: "+02:00" is Etc/GMT-2.
+// offsetZone returns the zone of an offset in whole hours. Its name has the opposite sign: "+02:00" is Etc/GMT-2.
 func offsetZone(offset string) string {
 	if offset == "" {
 		return "Etc/UTC"
@@ -150,7 +148,7 @@ func offsetZone(offset string) string {
 	return name
 }
 
-// clocks are abbreviations, by the zone that they mean where no place tells more.
+// clocks lists abbreviations by the zone that they mean if the place is unknown.
 var clocks = map[string]string{
 	"UTC": "UTC UCT Zulu Universal Z", "GMT": "GMT GMT0 Greenwich",
 	"EST": "EST", "MST": "MST", "HST": "HST HDT",
@@ -164,7 +162,7 @@ var clocks = map[string]string{
 	"Asia/Seoul": "KST", "Asia/Hong_Kong": "HKT", "Asia/Singapore": "SGT", "Europe/Moscow": "MSK",
 }
 
-// wrongNames are in files of stores and not in the database: cities that have no zone, and names cut off.
+// wrongNames occur in store files but not in the zone database: cities without a zone, and truncated names.
 var wrongNames = map[string]string{
 	"Asia/Beijing": "Asia/Shanghai", "Asia/New_Delhi": "Asia/Kolkata", "Asia/Mumbai": "Asia/Kolkata",
 	"America/Argentina/Bu": "America/Argentina/Buenos_Aires", "America/Oranjestad": "America/Aruba",
@@ -172,7 +170,7 @@ var wrongNames = map[string]string{
 	"America/Port_of_Spa": "America/Port_of_Spain",
 }
 
-// zoneNames has what people call zones, folded.
+// zoneNames maps folded names to zones.
 var zoneNames = sync.OnceValue(func() map[string]zoneText {
 	all := make(map[string]zoneText, 1200)
 	for line := range strings.Lines(windowsText) {
@@ -189,7 +187,8 @@ var zoneNames = sync.OnceValue(func() map[string]zoneText {
 	for wrong, zone := range wrongNames {
 		all[fold(wrong)] = zoneText{name: zone, known: true, real: true}
 	}
-	for zone := range strings.FieldsSeq(oldZonesText) { // after Windows', whose "US Eastern Standard Time" is Indiana's
+	// These come after the Windows names, in which "US Eastern Standard Time" means Indiana.
+	for zone := range strings.FieldsSeq(oldZonesText) {
 		all[fold(zone)] = zoneText{name: zone, known: true, real: true}
 	}
 	for zone := range zoneCountries() {
