@@ -8,58 +8,58 @@ import (
 	"github.com/shortline/shortline"
 )
 
-// Basis is what an expectation rests on.
+// Basis says what an expectation is based on.
 type Basis uint8
 
-// From nothing to all that can be had.
+// The bases, from least to most informed.
 const (
 	Nothing     Basis = iota // nothing sensible can be said
-	UsualAlone               // what is usual at this hour; there is no report, or none that tells more than how busy the day is
-	ReportUsual              // a report that ages, and what is usual
-	ReportAlone              // a report that is new, or all that is known
+	UsualAlone               // the usual length at this hour; a report at most shows how busy the day is
+	ReportUsual              // an ageing report, blended with the usual length
+	ReportAlone              // a report that is fresh, or is the only information
 )
 
-// Expected is the length of a line at a time, as far as it can be known: its mean and variance.
+// Expected is the estimated length of a line at some time, as a mean and a variance.
 type Expected struct {
 	Length, Var float64
-	// Usual is what is usual at this hour; Seen is false where that was never reported.
+	// Usual is the usual length at this hour. Seen is false if this hour never had a report.
 	Usual float64
 	Seen  bool
 	Basis Basis
 }
 
-// Report is the newest of a line: its length, and when that was seen.
+// Report is a line's latest report: its length, and when it was observed.
 type Report struct {
 	Length float64
 	At     time.Time
 }
 
-// These are the constants of Expect. They were chosen by the simulated towns of `go run ./bench -parts truth`.
+// These constants of Expect were tuned on the simulated towns of `go run ./bench -parts truth`.
 const (
-	// freshFor is how long a report counts as it is.
+	// freshFor is how long a report is used unchanged.
 	freshFor = time.Minute
-	// A difference from the usual is half over after halfLife for each person that is usual, and one more: long lines forget slowly. But after an hour no
-	// more than Habit.kept may be left, so it takes at most leastHalf, and keptHalf for what is kept.
+	// A deviation from the usual length halves after halfLife × (usual length + 1), so long lines recover slowly. But
+	// no more than Habit.kept may be left after an hour, so that time is capped at leastHalf + Habit.kept × keptHalf.
 	halfLife            = 5 * time.Minute
 	leastHalf, keptHalf = 10 * time.Minute, time.Hour
-	// fewPeople keeps one person too many in an hour without a line from making a busy day.
+	// fewPeople stops one extra person in a normally empty hour from marking the day as busy.
 	fewPeople = 0.5
-	// strangeHours is how much slower that goes in an hour that was never reported: other hours tell less of it than an old report does. The line scatters
-	// as soon as in others.
+	// strangeHours slows the decay by this factor in an hour that never had a report. There, an old report is better
+	// evidence than the other hours. The variance grows at the normal rate.
 	strangeHours = 8
-	// scatter is the variance of a line beside that of a geometric distribution, as lines of random comers have.
+	// scatter is a line's variance relative to the geometric distribution that random arrivals give.
 	scatter = 0.75
-	// Where each event is reported, nothing has happened until quietGaps times the usual time between two have passed.
+	// If a store reports every event, silence means no change for up to quietGaps times the usual gap between events.
 	quietGaps = 4
-	// leastLeft is the share of a report's difference that is worth telling of.
+	// leastLeft is the share of a report's deviation that must be left for the report to count in the Basis.
 	leastLeft = 0.05
-	// strangeLength is taken to be usual where nothing is known; a report alone says something for reportFor.
+	// strangeLength is the assumed usual length of a store without a habit. Its reports expire after reportFor.
 	strangeLength = 2
 	reportFor     = 2 * time.Hour
 )
 
-// steps are the ages at which an expectation changes. In between it stays, so that who watches a line is told a few times, and all nodes say the
-// same though their clocks differ by a little.
+// steps are the report ages at which an expectation changes. It is constant in between. So subscribers get only a few
+// updates, and nodes agree even if their clocks differ slightly.
 var steps = func() (ages [26]time.Duration) {
 	for i, age := 0, freshFor; i < len(ages); i, age = i+1, age*4/3 {
 		ages[i] = age
@@ -67,10 +67,10 @@ var steps = func() (ages [26]time.Duration) {
 	return ages
 }()
 
-// aDay is the greatest age that is told from others: a report of yesterday says nothing of how busy today is.
+// aDay is the age beyond which all reports are equally old. Yesterday's report does not show how busy today is.
 var aDay = float64(steps[len(steps)-1])
 
-// firstStep is the step that the least age of so many bits is in.
+// firstStep[n] is the step that contains the smallest age with n bits.
 var firstStep = func() (first [65]uint8) {
 	for n := range first {
 		for i, from := range steps {
@@ -82,7 +82,7 @@ var firstStep = func() (first [65]uint8) {
 	return first
 }()
 
-// step returns the middle of the step that an age is in, and when the next one begins; 0: never.
+// step returns the middle of the step that contains age, and the start of the next step (0 if there is none).
 func step(age time.Duration) (middle, next time.Duration) {
 	if age < freshFor {
 		return 0, freshFor
@@ -95,7 +95,7 @@ func step(age time.Duration) (middle, next time.Duration) {
 	return steps[len(steps)-1], 0
 }
 
-// NextStep is the age at which a report of this age is next taken for older; 0: never again.
+// NextStep returns the age at which a report of the given age enters its next step, or 0 if there is none.
 func (h *Habit) NextStep(age time.Duration) time.Duration {
 	quiet := time.Duration(0)
 	if h.Known() {
@@ -107,11 +107,11 @@ func (h *Habit) NextStep(age time.Duration) time.Duration {
 	return 0
 }
 
-// Expect says what to expect of a line at t, on a clock that shows loc. h knows nothing where nothing is known of the store, r is nil where there is no
-// report.
+// Expect estimates a line at time t, for a store in zone loc. h may be nil or zero if the store has no habit. r is nil
+// if there is no report.
 //
-// The line is taken to return from what was reported to what is usual on such a day, and to scatter the more the longer ago the report was. A day is
-// taken to be busier than others where the report was longer than usual in its own hour.
+// As the report ages, the estimate moves from the reported length to the usual length for such a day, and its variance
+// grows. A day counts as busy if the report was above the usual length for its own hour.
 func (h *Habit) Expect(r *Report, t time.Time, loc *time.Location) Expected {
 	now := wallAt(t, loc)
 	if r == nil {
@@ -121,11 +121,11 @@ func (h *Habit) Expect(r *Report, t time.Time, loc *time.Location) Expected {
 		}
 		return e
 	}
-	age := time.Duration(t.UnixNano() - r.At.UnixNano()) // as Sub, which takes time to see whether it overflows
+	age := time.Duration(t.UnixNano() - r.At.UnixNano()) // like Sub, without its slow overflow check
 	return h.expect(r.Length, age, now.slot(), (now - wall(age/time.Second)).slot())
 }
 
-// expect is Expect for the hour s of the week, and a report of so long ago, in the hour then.
+// expect is Expect for the slot s. The report has the given age and was made in the slot then.
 func (h *Habit) expect(length float64, age time.Duration, s, then Slot) (e Expected) {
 	if !h.Known() {
 		return strange(length, age)
@@ -148,13 +148,13 @@ func (h *Habit) expect(length float64, age time.Duration, s, then Slot) (e Expec
 	}
 	e.Length, e.Basis = today+left*(length-today), ReportUsual
 	e.Var *= e.Length + e.Length*e.Length
-	if e.Seen && left < leastLeft { // what is kept tells of the day, and no more of who stood there
+	if e.Seen && left < leastLeft { // the report now only shows how busy the day is
 		e.Basis = UsualAlone
 	}
 	return e
 }
 
-// strange is what a report says of a line of which nothing is known.
+// strange estimates a line from a report alone, for a store without a habit.
 func strange(length float64, age time.Duration) (e Expected) {
 	if age > reportFor {
 		return e
@@ -176,12 +176,12 @@ func halved(n float64) float64 {
 	return 1 / (d * d)
 }
 
-// Wait is the seconds until somebody who joins is served, where one takes serviceS: the mean, and the times that one and nine of ten
-// waits are shorter than. paced is false where nobody knows how fast the line moves, and serviceS is but likely.
+// Wait returns the seconds until a person who joins is served: the mean, and the 10 % and 90 % quantiles. serviceS is
+// the time to serve one person. paced is false if serviceS is only a guess.
 //
-// With L people waiting, the wait is a sum of L exponential service times S: its mean is E[L]·s and its variance (E[L] + Var[L])·s². The
-// quantiles are those of the gamma distribution with these, by Wilson and Hilferty as in shortline.Wait. A low one of less than a person's time is 0:
-// then there is nobody as often.
+// With L people waiting, the wait is a sum of L exponential service times with mean s. Its mean is E[L]·s and its
+// variance is (E[L] + Var[L])·s². The quantiles come from the matching gamma distribution, by Wilson and Hilferty as in
+// shortline.Wait. A low quantile below one service time becomes 0, because the line is then empty that often.
 func (e Expected) Wait(serviceS float64, paced bool) (mean, low, high float64) {
 	if serviceS <= 0 {
 		serviceS = shortline.DefaultServiceS

@@ -9,10 +9,10 @@ import (
 	"github.com/shortline/shortline"
 )
 
-// ahead adds up how far what is told of hours ahead was from what came.
+// ahead sums the forecast errors for each horizon.
 type ahead [scored]struct{ hours, told, forgetful, model float64 }
 
-// add follows a series from its fifth week on. A habit that forgets how busy the day is stands beside the one that is told.
+// add scores a series from its fifth week on. It also scores a habit that forgets how busy the day is.
 func (a *ahead) add(series []shortline.Rollup, loc *time.Location) {
 	lengths := map[time.Time]float64{}
 	for _, r := range series {
@@ -43,7 +43,7 @@ func (a *ahead) add(series []shortline.Rollup, loc *time.Location) {
 	}
 }
 
-// What 32 bytes tell of the next hours is nearly as good as what all hours of the past tell.
+// A 32-byte habit predicts the next hours nearly as well as the full history does.
 func TestExpectHoursAhead(t *testing.T) {
 	loc, r, start := load(t, "America/New_York"), rand.New(rand.NewPCG(1, 2)),
 		time.Date(2026, 1, 5, 0, 0, 0, 0, time.UTC)
@@ -70,8 +70,8 @@ func TestExpectHoursAhead(t *testing.T) {
 	}
 }
 
-// A report that is longer than usual makes the rest of the day busier, less so by the hour, and says nothing of the next one. Where hours tell
-// nothing of each other, it is soon forgotten.
+// A report above the usual length makes the rest of the day busier. The effect fades by the hour and is gone the next
+// day. If hours are uncorrelated, it fades quickly.
 func TestBusyDaysStayBusy(t *testing.T) {
 	start := time.Date(2026, 1, 5, 0, 0, 0, 0, time.UTC)
 	random := rand.New(rand.NewPCG(3, 4))
@@ -107,7 +107,7 @@ func TestBusyDaysStayBusy(t *testing.T) {
 	}
 }
 
-// Bands and scores are made of what is told: what Expect says of the middle of an hour.
+// Bands and scores use the served forecast, which is Expect for the middle of the hour.
 func TestModelReplaysWhatIsTold(t *testing.T) {
 	for _, zone := range []string{"America/New_York", "Asia/Kolkata"} {
 		loc, start := load(t, zone), time.Date(2026, 4, 6, 0, 0, 0, 0, time.UTC)
@@ -125,7 +125,7 @@ func TestModelReplaysWhatIsTold(t *testing.T) {
 	}
 }
 
-// Of an hour that was never reported an old report tells most, but nothing for sure.
+// In an hour that never had a report, an old report is the best evidence, but the result is uncertain.
 func TestHoursNeverReported(t *testing.T) {
 	monday := time.Date(2026, 1, 5, 0, 0, 0, 0, time.UTC)
 	var mornings []shortline.Rollup

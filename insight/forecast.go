@@ -11,25 +11,25 @@ import (
 // MaxHorizon is how many hours ahead a forecast reaches.
 const MaxHorizon = 48
 
-// scored is up to which horizon errors are kept; farther ones take the errors of the last.
+// scored is the longest horizon whose errors are tracked. Longer horizons reuse its errors.
 const scored = 12
 
-// Prior beliefs, in hours of evidence: an hour of the week is believed to be as that hour on all working days (or weekends)
-// are until it was seen itself, that as the hour on all days, and that as the store's mean.
+// These are the weights of the priors, in hours of evidence. The prior of an hour of the week is the same hour on all
+// working days (or weekends). The prior of that is the same hour on all days, whose prior is the store's mean.
 const (
 	priorSlot, priorDayHour, priorHour = 0.5, 1, 2
-	// A deviation from the usual is believed to keep priorPersistence of itself an hour later; priorPersistenceWeight is in hours.
+	// priorPersistence is the prior share of a deviation that is left an hour later. Its weight is in hours.
 	priorPersistence, priorPersistenceWeight = 0.7, 48
-	// A difference of single reports is believed to keep priorKept of itself an hour later; priorKeptHours is the weight of that.
+	// priorKept is the same for the deviation of a single report. priorKeptHours is its weight.
 	priorKept, priorKeptHours = 0.3, 48
-	// newest is how much of the deviation is that of the newest hour; the rest is what was expected of the hours before.
+	// newest is the weight of the newest hour in the deviation. The rest is carried over from earlier hours.
 	newest = 0.65
-	// priorSpread is the half width of the band, in roots of the expected length plus one, until errors are known; it moves by slowest of
-	// its width an error, and more at first.
+	// priorSpread is the band's half width before any errors are known, in units of sqrt(expected length + 1). The step
+	// by which an error moves the band is slowest times its width, and larger at first.
 	priorSpread = 1.6
 	slowest     = 0.05
 	leastBand   = 0.1
-	// bandPast is how much of the past tells how wide the band is.
+	// bandPast is how much history determines the band's width.
 	bandPast = 4 * 7 * 24 * time.Hour
 )
 
@@ -37,33 +37,36 @@ const (
 type Forecast struct {
 	// At is the beginning of the hour.
 	At time.Time
-	// Length is the expected mean length; it lies between Low and High, which four of five hours are to fall between.
+	// Length is the expected mean length. Low and High enclose it, and should contain four hours out of five.
 	Length, Low, High float64
-	// Hours is how often this hour of the week was seen: 0 says that the forecast rests on other hours.
+	// Hours is how often this hour of the week was seen. If it is 0, the forecast is based on other hours.
 	Hours int
 
 	band band
 }
 
-// Around is the forecast with another length, and the band around that. Who knows a Habit of the store takes what that expects of the middle of the
-// hour, so that all who tell of it say the same.
+// Around returns the forecast with another length, and moves the band with it. A caller that has the store's Habit
+// passes its estimate for the middle of the hour, so that all responses agree.
 func (f Forecast) Around(length float64) Forecast {
 	scale := math.Sqrt(length + 1)
 	f.Length, f.Low, f.High = length, max(0, length+f.band.low*scale), length+f.band.high*scale
 	return f
 }
 
-// Model is what is known of one store's queue after the hours that it has observed. The zero value is of no use: see NewModel.
+// Model describes one store's queue, based on the hours that it has observed. The zero value is unusable: call
+// NewModel.
 //
-// The expected length of an hour is the weekly profile, by hour of the week, drawn towards the hour of the day while little is known,
-// plus how the last hours differ from it, which decays from hour to hour as it did before (a first-order autoregression of
-// the residuals with a shrunk coefficient). That is told while too little is known for a Habit; then what the Habit expects is.
+// The expected length of an hour has two parts. The first is the profile by hour of the week, which is shrunk towards
+// the hour of the day while there is little data. The second is the recent deviation from that profile, which decays
+// hourly at the rate seen so far (a first-order autoregression of the residuals with a shrunk coefficient). This sum is
+// served until there is enough data for a Habit. After that, the Habit's estimate is served.
 //
-// The band is around what is told as past errors at that horizon were, each of what would have been told before the hour was seen, in
-// units of the root of the expected length plus one, since counts vary by about the root of their mean.
+// The band around the served value comes from past errors at the same horizon. Each error belongs to a forecast that
+// was made before its hour was seen. Errors are measured in units of sqrt(expected length + 1), because counts vary by
+// about the square root of their mean.
 type Model struct {
 	loc  *time.Location
-	base time.Time // weights are those of this time; see growth
+	base time.Time // weights are relative to this time; see growth
 
 	slots    [HoursPerWeek]level
 	dayHours [2][24]level // working days, weekends
@@ -75,12 +78,13 @@ type Model struct {
 	lag       struct{ product, square float64 }
 	samples   struct{ sum, square float64 } // by hour
 
-	// How the hour last differed from the usual: its mean, and its reports, squared. And how that went on in the next hours.
+	// before is the newest hour's deviation from the usual: the mean and the mean square over its reports. after sums
+	// how such deviations carried into the next hour.
 	before struct{ mean, square float64 }
 	after  struct{ hours, product, square float64 }
 
-	told    Habit                      // of the day of last
-	from    time.Time                  // since when what is told is held against what comes
+	told    Habit                      // the habit on the day of last
+	from    time.Time                  // forecast errors are tracked from this time on
 	ahead   [scored]span               // of the hours after last
 	pending [scored][scored]prediction // pending[k-1][i]: made k hours ahead, for the hour i+1 hours after last
 	bands   [scored]band
@@ -98,7 +102,7 @@ func (l *level) add(y, w float64) {
 	l.hours++
 }
 
-// towards is the level drawn to prior, which has the weight strength.
+// towards returns the level shrunk towards prior. strength is the prior's weight.
 func (l *level) towards(prior, strength float64) float64 {
 	return (l.sum + strength*prior) / (l.weight + strength)
 }
@@ -108,15 +112,15 @@ func (m *Model) growth(t time.Time) float64 {
 	return math.Exp2(float64(t.Sub(m.base)) / float64(HalfLife))
 }
 
-// prediction of an hour's length; scale is the root that errors are measured in.
+// prediction is a forecast of an hour's length. scale is the unit of its error.
 type prediction struct {
 	length, scale float64
 	ok            bool
 }
 
-// band is around a prediction, in units of its scale: the 10 % and the 90 % quantile of its errors, tracked as they come. After an
-// error each bound moves by a step of the pinball loss's subgradient, so that in the long run one error of ten is beyond
-// either, however they are distributed and though that changes (Gibbs and Candès, Adaptive Conformal Inference, 2021).
+// band tracks the 10 % and 90 % quantiles of a prediction's errors, in units of its scale. After each error, both
+// bounds take a subgradient step on the pinball loss. In the long run, one error in ten then falls beyond each bound.
+// This holds for any distribution, even a changing one (Gibbs and Candès, Adaptive Conformal Inference, 2021).
 type band struct {
 	low, high float64
 	n         int
@@ -140,11 +144,10 @@ func (b *band) add(e float64) {
 	} else {
 		b.low += step * 0.1
 	}
-	b.low, b.high = min(b.low, -leastBand), max(b.high, leastBand) // a queue that never moved may move yet
+	b.low, b.high = min(b.low, -leastBand), max(b.high, leastBand) // a constant queue may still change
 }
 
-// NewModel makes a model that has observed the rollups before the hour of now, in order of their hours; rollups such as no store
-// can have do not count.
+// NewModel builds a model from the rollups before the hour of now, in time order. It ignores invalid rollups.
 func NewModel(rollups []shortline.Rollup, loc *time.Location, now time.Time) *Model {
 	m := newModel(loc, now, now.Add(-bandPast))
 	for _, r := range inOrder(rollups, now) {
@@ -161,7 +164,7 @@ func newModel(loc *time.Location, now, from time.Time) *Model {
 	return m
 }
 
-// inOrder are the sound rollups of whole hours before that of now, one for each hour.
+// inOrder returns the valid rollups before the hour of now, sorted, with one for each hour.
 func inOrder(rollups []shortline.Rollup, now time.Time) []shortline.Rollup {
 	current := now.Truncate(time.Hour)
 	out := make([]shortline.Rollup, 0, len(rollups))
@@ -207,7 +210,7 @@ func (m *Model) kept() float64 {
 	return min(max((a.hours*share+priorKeptHours*priorKept)/(a.hours+priorKeptHours), 0), 1)
 }
 
-// observe takes an hour, which is after all those before.
+// observe adds an hour, which must be later than all previous ones.
 func (m *Model) observe(r *shortline.Rollup) {
 	at, n := r.Hour, float64(r.Samples)
 	y, g := float64(r.Sum)/n, m.growth(at)
@@ -217,7 +220,7 @@ func (m *Model) observe(r *shortline.Rollup) {
 		usual := m.usual(&c, g)
 		residual := y - usual
 		if gap == 1 {
-			const forget = 1 - 1.0/(8*7*24) // evidence of some eight weeks
+			const forget = 1 - 1.0/(8*7*24) // remembers about eight weeks
 			m.after.hours = m.after.hours*forget + 1
 			m.after.product = m.after.product*forget + residual*m.before.mean
 			m.after.square = m.after.square*forget + m.before.square
@@ -247,7 +250,7 @@ func (m *Model) observe(r *shortline.Rollup) {
 	m.expect(gap, g, y, c.middle)
 }
 
-// note holds what was expected of an hour, gap hours after the last, against what it was.
+// note compares an hour's mean length y with its forecasts. The hour is gap hours after the previous one.
 func (m *Model) note(gap int, y float64) {
 	for k := range scored {
 		row := &m.pending[k]
@@ -259,7 +262,8 @@ func (m *Model) note(gap int, y float64) {
 	}
 }
 
-// expect notes what is told of the hours after last, to be held against them. The mean length y of that hour stands for a report from its middle.
+// expect records the forecasts for the hours after m.last, for note to check later. It treats that hour's mean length y
+// as a report from the middle of the hour.
 func (m *Model) expect(gap int, g, y float64, then Slot) {
 	n := 0
 	if m.ahead[0].n > 0 {
@@ -281,17 +285,17 @@ func (m *Model) expect(gap int, g, y float64, then Slot) {
 	}
 }
 
-// Live is the newest that is known of a queue, within the current hour.
+// Live is the latest known state of a queue, within the current hour.
 type Live struct {
 	Length float64
 	At     time.Time
 }
 
-// fresh tells whether l is of the hour around now.
+// fresh reports whether l is within an hour of now.
 func (l *Live) fresh(now time.Time) bool { return now.Sub(l.At).Abs() <= time.Hour }
 
-// Forecast returns what is expected of the n hours that follow the one of now, n up to MaxHorizon. live, where it is not nil and not older than
-// an hour, tells how today differs from the usual at this moment. ok is false where nothing was ever observed.
+// Forecast predicts the n hours after the hour of now, up to MaxHorizon. If live is not nil and at most an hour old, it
+// shows today's current deviation from the usual. ok is false if the model has observed nothing.
 func (m *Model) Forecast(now time.Time, live *Live, n int) (out []Forecast, ok bool) {
 	if m.all.hours == 0 {
 		return nil, false

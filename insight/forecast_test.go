@@ -13,8 +13,8 @@ import (
 	"github.com/shortline/shortline"
 )
 
-// simulated is a store's past of some weeks: a daily rhythm that differs by day, closed nights, level shifts from day to day,
-// holidays on which hardly anybody comes, and counts that scatter as counts do.
+// simulated returns some weeks of a store's history. It has a daily rhythm that differs by day, closed nights, level
+// shifts from day to day, nearly empty holidays, and the usual noise of counts.
 func simulated(r *rand.Rand, loc *time.Location, start time.Time, weeks int) []shortline.Rollup {
 	var out []shortline.Rollup
 	level, day := 1.0, -1
@@ -58,8 +58,8 @@ func poisson(r *rand.Rand, mean float64) int {
 	return n
 }
 
-// judged fails the test where a score is not what the service promises: better than last week from 1 to 6 hours ahead, and bands
-// that hold four hours of five.
+// judged checks the service's promises: forecasts 1 to 6 hours ahead beat last week's value, and bands contain four
+// hours out of five.
 func judged(t *testing.T, name string, s *Scores, now time.Time) {
 	t.Helper()
 	all := s.All(now)
@@ -92,7 +92,8 @@ func TestForecastsOfSimulatedWeeks(t *testing.T) {
 	}
 }
 
-// departures are a quarter and more of a real count with the rhythm of a week: by hour at five airports (testdata/README.md).
+// departures returns real counts with a weekly rhythm: over three months of hourly departures at five airports (see
+// testdata/README.md).
 func departures(t *testing.T) map[string][]shortline.Rollup {
 	t.Helper()
 	f, err := os.Open("testdata/departures.csv.gz")
@@ -136,7 +137,7 @@ func TestForecastsOfRealCounts(t *testing.T) {
 	}
 }
 
-// From the first hour there is a forecast, and it says that it does not know this hour of the week.
+// There is a forecast from the first hour on, and it shows that this hour of the week was never seen.
 func TestFirstDay(t *testing.T) {
 	now := time.Date(2026, 3, 2, 10, 30, 0, 0, time.UTC)
 	if _, ok := NewModel(nil, time.UTC, now).Forecast(now, nil, 12); ok {
@@ -154,7 +155,7 @@ func TestFirstDay(t *testing.T) {
 	}
 }
 
-// What the queue is now moves the next hours most, and not the day after.
+// The current length affects the next hours most, and does not affect the next day.
 func TestTodayDiffersFromTheUsual(t *testing.T) {
 	start := time.Date(2026, 1, 5, 0, 0, 0, 0, time.UTC)
 	past := simulated(rand.New(rand.NewPCG(3, 4)), time.UTC, start, 8)
@@ -179,7 +180,7 @@ func TestTodayDiffersFromTheUsual(t *testing.T) {
 	}
 }
 
-// Rubbish in the rows changes nothing, and neither does their order.
+// Neither invalid rows nor the order of rows change the result.
 func TestUnsoundRollupsDoNotCount(t *testing.T) {
 	start := time.Date(2026, 1, 5, 0, 0, 0, 0, time.UTC)
 	past := simulated(rand.New(rand.NewPCG(5, 6)), time.UTC, start, 3)

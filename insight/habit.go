@@ -7,30 +7,33 @@ import (
 	"github.com/shortline/shortline"
 )
 
-// Habit is what is usual at a store, small enough that every node knows it of every store: the length of its line by hour, for working
-// days and for weekends, how the days differ, how often there are reports, and how much of them holds for hours. The zero value knows nothing. Its bytes are
-// stored and sent as they are:
+// Habit summarizes what is usual at a store. It is so small that every node keeps one for every store. It holds the
+// line's length by hour for working days and weekends, how the days differ, how often reports arrive, and how long a
+// deviation lasts. The zero value means unknown. The bytes are stored and sent as they are:
 //
-//	0      the day on which it was made, see Day; 0: nothing is known
-//	1      how often there are reports where each event is reported, see quiet; 255: they come by the clock
-//	2-3    the greatest length, as the upper half of a float32
-//	4-27   the lengths of the 24 hours of working days, then of weekends, two a byte: the root of their share of the greatest; 15: never seen
-//	28-31  how busy each day is beside others of its kind, Monday first, see busyOf; the last half byte is what is kept, see kept
+//	0      the day on which it was made (see Day); 0 means unknown
+//	1      the gap between reports if every event is reported (see quiet); 255 means periodic reports
+//	2-3    the peak length, as the upper half of a float32
+//	4-27   half a byte for each of the 24 hours of working days, then of weekends: the square root of the length's
+//	       share of the peak; 15 means never seen
+//	28-31  half a byte for each day from Monday: how busy it is relative to others of its kind (see busyOf); the
+//	       last half byte is the value of kept
 type Habit [32]byte
 
 const (
-	// habitHours is how many hours must have been seen: fewer are a day's chance.
+	// habitHours is how many observed hours a habit needs. Fewer would only show one day's noise.
 	habitHours = 12
 	// unseen stands for an hour without reports, topShape for the greatest length.
 	unseen, topShape = 15, 14
-	// halfDays is the first half byte of the days, halfKept that of what is kept.
+	// halfDays is the index of the first day's half byte. halfKept is the index of the half byte for kept.
 	halfDays, halfKept = 48, 55
 	leastGap           = 5 * time.Second
-	// unevenHours is from when on the numbers of reports in the hours scatter as events do, in variances of as many random ones.
+	// unevenHours detects stores that report every event. The variance of their hourly report counts is more than this
+	// many times that of random arrivals.
 	unevenHours = 2
 )
 
-// What half bytes stand for.
+// These tables decode half bytes.
 var (
 	shapeOf = halfBytes(func(n float64) float64 { return n * n / (topShape * topShape) })
 	busyOf  = halfBytes(func(n float64) float64 { return math.Exp2((n - 8) / 4) })
@@ -61,13 +64,14 @@ func (h *Habit) setHalf(i uint8, n byte) { h[4+i/2] |= n << (i % 2 * 4) }
 // Known tells whether h knows anything.
 func (h *Habit) Known() bool { return h != nil && h[0] != 0 }
 
-// Day numbers the days (UTC) from 1 to 255, over and over.
+// Day numbers the days (UTC) from 1 to 255, and then wraps around.
 func Day(t time.Time) byte { return byte(t.Unix()/(24*3600)%255 + 1) }
 
-// Day is that on which the habit was made.
+// Day returns the day on which the habit was made.
 func (h *Habit) Day() byte { return h[0] }
 
-// quiet is how long a silence only says that nothing has happened: some times the usual one, where each event is reported.
+// quiet returns how long silence means that nothing has changed. It is a few times the usual gap if the store reports
+// every event, and otherwise 0.
 func (h *Habit) quiet() time.Duration {
 	if h[1] > 15 {
 		return 0
@@ -89,7 +93,7 @@ func (h *Habit) peak() float64 {
 	return float64(math.Float32frombits(uint32(h[2])<<24 | uint32(h[3])<<16))
 }
 
-// halvesOf are the half bytes that tell of an hour of the week.
+// halvesOf has the indexes of the half bytes for each hour of the week.
 var halvesOf = func() (at [HoursPerWeek]struct{ hour, day uint8 }) {
 	for s := range Slot(HoursPerWeek) {
 		at[s].hour, at[s].day = uint8(weekend(s)*24+s.Hour()), uint8(halfDays+s.Day())
@@ -97,7 +101,8 @@ var halvesOf = func() (at [HoursPerWeek]struct{ hour, day uint8 }) {
 	return at
 }()
 
-// Usual is the mean length in an hour of the week. Where that hour was never seen on such days, it is that of all hours that were.
+// Usual returns the mean length in an hour of the week. If that hour was never seen on such days, it returns the mean
+// of all hours that were seen.
 func (h *Habit) Usual(s Slot) (length float64, seen bool) {
 	if !h.Known() {
 		return 0, false
@@ -115,7 +120,7 @@ func (h *Habit) Usual(s Slot) (length float64, seen bool) {
 	return h.peak() * float64(sum/max(hours, 1)), false
 }
 
-// NewHabit makes the habit of a store whose clock shows loc from its rollups before now. ok is false while they are too few.
+// NewHabit builds the habit of a store in zone loc from its rollups before now. ok is false if there are too few.
 func NewHabit(rollups []shortline.Rollup, loc *time.Location, now time.Time) (h Habit, ok bool) {
 	m := newModel(loc, now, now)
 	for _, r := range inOrder(rollups, now) {
@@ -128,7 +133,7 @@ func (m *Model) habit(now time.Time) (h Habit, ok bool) {
 	if m.all.hours < habitHours {
 		return h, false
 	}
-	// Events come in some hours and not in others, as people do; a clock gives each hour as many reports.
+	// The number of events varies by hour, as the number of people does. Periodic reports are spread evenly.
 	hours := float64(m.all.hours)
 	mean := m.samples.sum / hours
 	if h[1] = 255; m.samples.square/hours-mean*mean > unevenHours*mean {
@@ -152,8 +157,9 @@ func (h *Habit) setWeek(m *Model) {
 				continue
 			}
 			for _, day := range days {
-				length := m.usual(&span{slots: [quarters]Slot{Slot(day*24 + hour)}, shares: [quarters]float64{1}, n: 1},
-					g)
+				length := m.usual(&span{
+					slots: [quarters]Slot{Slot(day*24 + hour)}, shares: [quarters]float64{1}, n: 1,
+				}, g)
 				busy[day] += length
 				total += length
 				curve[kind][hour] += length / float64(len(days))
@@ -164,7 +170,7 @@ func (h *Habit) setWeek(m *Model) {
 			h.setHalf(uint8(halfDays+day), nearestHalf(&busyOf, 15, busy[day]*float64(len(days))/total))
 		}
 	}
-	bits := math.Float32bits(float32(peak)) + 1<<15 // rounded, not cut off
+	bits := math.Float32bits(float32(peak)) + 1<<15 // rounds to the upper half
 	h[2], h[3] = byte(bits>>24), byte(bits>>16)
 	for kind := range curve {
 		for hour, length := range curve[kind] {

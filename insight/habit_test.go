@@ -9,7 +9,7 @@ import (
 	"github.com/shortline/shortline"
 )
 
-// Who reports each event says by silence that nothing happens; who reports by the clock says nothing by it.
+// Silence means no change if a store reports every event. It means nothing if the store reports periodically.
 func TestSilenceOfThoseWhoReportEvents(t *testing.T) {
 	r, now := rand.New(rand.NewPCG(3, 4)), time.Date(2026, 3, 2, 17, 0, 0, 0, time.UTC)
 	for _, c := range []struct {

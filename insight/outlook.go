@@ -5,10 +5,10 @@ import (
 	"time"
 )
 
-// Outlook is the essence of a Model in less than a kilobyte: what is usual in each hour of the week, and how the last hours
-// differed. It is immutable.
+// Outlook summarizes a Model in less than a kilobyte: the usual length in each hour of the week, and the recent
+// deviation. It is immutable.
 //
-// Deprecated: nodes use Habit, which is smaller and the same at all of them.
+// Deprecated: nodes use Habit, which is smaller and the same on every node.
 type Outlook struct {
 	loc   *time.Location
 	week  [HoursPerWeek]float32 // expected mean length
@@ -32,7 +32,7 @@ func (m *Model) Outlook() *Outlook {
 	return o
 }
 
-// Usual is the mean length that is usual for the hour of the week that t is in; ok is false where that hour was never seen.
+// Usual returns the usual mean length in t's hour of the week. ok is false if that hour was never seen.
 func (o *Outlook) Usual(t time.Time) (length float64, ok bool) {
 	if o == nil {
 		return 0, false
@@ -41,13 +41,13 @@ func (o *Outlook) Usual(t time.Time) (length float64, ok bool) {
 	return float64(o.week[s]), o.known[s]
 }
 
-// At is the length expected at t, as a Model forecasts it: what is usual, and what is left of today's deviation. live is as in
-// Model.Forecast, with the time of now. ok is false without an Outlook.
+// At returns the length that a Model would forecast for t: the usual length plus what is left of today's deviation.
+// live and now are as in Model.Forecast. ok is false if o is nil.
 func (o *Outlook) At(t, now time.Time, live *Live) (length float64, ok bool) {
 	if o == nil {
 		return 0, false
 	}
-	base, deviation := o.last.Add(time.Hour/2), o.deviation // an hour's mean is that of its middle
+	base, deviation := o.last.Add(time.Hour/2), o.deviation // an hour's mean is dated at its middle
 	if live != nil && live.fresh(now) {
 		gap := max(0, now.Sub(base).Hours())
 		deviation = newest*(live.Length-float64(o.week[SlotAt(now, o.loc)])) + (1-newest)*deviation*math.Pow(o.rho, gap)

@@ -8,24 +8,24 @@ import (
 	"github.com/shortline/shortline"
 )
 
-// HalfLife is the age at which an hour counts half as much as one of now.
+// HalfLife is the age at which an hour has half the weight of the current one.
 const HalfLife = 28 * 24 * time.Hour
 
-// Usual is what a queue was in one hour of the week. All figures are over the hours in which the store reported; later ones count
-// more (HalfLife).
+// Usual describes a queue in one hour of the week. The figures cover only hours in which the store reported. Recent
+// hours weigh more (see HalfLife).
 type Usual struct {
-	// Samples is the number of reports; Hours of how many hours they are. In a slot that an hour in UTC covers in part, both are
-	// counted in full.
+	// Samples counts the reports, and Hours counts the hours that they came from. A UTC hour that covers only part of
+	// the slot counts in full for both.
 	Samples, Hours int
 	// Mean is the mean length, and Var the variance of lengths around it.
 	Mean, Var float64
 }
 
-// Wait is the expected seconds until somebody who joins the queue in such an hour is served, and the time that nine of ten
-// waits are shorter than. serviceS is the mean seconds to serve one person (0: the default).
+// Wait returns the seconds until a person who joins in such an hour is served: the mean and the 90 % quantile. serviceS
+// is the mean seconds to serve one person (0 means the default).
 //
-// With L people waiting, the wait is a sum of L exponential service times S: E = E[L]·s and Var = E[L]·s² + Var[L]·s². The quantile is
-// that of the gamma distribution with this mean and variance, by Wilson and Hilferty as in shortline.Wait.
+// With L people waiting, the wait is a sum of L exponential service times with mean s: E = E[L]·s and Var = E[L]·s² +
+// Var[L]·s². The quantile comes from the matching gamma distribution, by Wilson and Hilferty as in shortline.Wait.
 func (u Usual) Wait(serviceS float64) (mean, p90 float64) {
 	if serviceS <= 0 {
 		serviceS = shortline.DefaultServiceS
@@ -42,13 +42,13 @@ func (u Usual) Wait(serviceS float64) (mean, p90 float64) {
 // z90 is the standard normal quantile of 0.9.
 const z90 = 1.2815515655446004
 
-// Profile is what a store's queue usually is, by hour of the week.
+// Profile is a store's usual queue, by hour of the week.
 type Profile struct {
 	slots   [HoursPerWeek]sums
 	samples int
 }
 
-// sums are weighted; a slot's weight is that of its hours.
+// sums holds weighted sums. A slot's weight is the total weight of its hours.
 type sums struct {
 	hours, samples        int
 	weight                float64
@@ -56,8 +56,8 @@ type sums struct {
 	lengths, lengthsSq, n float64 // of single reports, weighted
 }
 
-// NewProfile makes the profile at now of a store whose clock shows loc, from its rollups in any order. Rollups from now on, and
-// such as no store can have, do not count.
+// NewProfile builds the profile, as of now, of a store in zone loc. The rollups may be in any order. It ignores invalid
+// rollups and those from now on.
 func NewProfile(rollups []shortline.Rollup, loc *time.Location, now time.Time) *Profile {
 	p := new(Profile)
 	for _, r := range rollups {
@@ -81,7 +81,7 @@ func NewProfile(rollups []shortline.Rollup, loc *time.Location, now time.Time) *
 	return p
 }
 
-// sound tells whether a rollup can be one: data is checked at every boundary.
+// sound reports whether a rollup is valid. Data is checked at every boundary.
 func sound(r shortline.Rollup) bool {
 	return r.Samples > 0 && r.Sum >= 0 && r.Sum <= int64(r.Samples)*shortline.MaxQueueLength && r.SumSq >= 0 &&
 		!r.Hour.IsZero()
@@ -90,7 +90,7 @@ func sound(r shortline.Rollup) bool {
 // Samples is how many reports the profile knows of.
 func (p *Profile) Samples() int { return p.samples }
 
-// At is what the queue usually is in an hour of the week; ok is false where it never was reported.
+// At returns the usual queue in an hour of the week. ok is false if that hour never had a report.
 func (p *Profile) At(s Slot) (u Usual, ok bool) {
 	a := &p.slots[s]
 	if a.weight == 0 {
@@ -102,7 +102,7 @@ func (p *Profile) At(s Slot) (u Usual, ok bool) {
 	return u, true
 }
 
-// All is the whole week as one: the mean over the hours of the week that are known, each counting the same.
+// All returns the mean over the known hours of the week, with equal weights.
 func (p *Profile) All() (u Usual, ok bool) {
 	var known, mean, second float64
 	for s := range Slot(HoursPerWeek) {
@@ -124,7 +124,7 @@ func (p *Profile) All() (u Usual, ok bool) {
 	return u, true
 }
 
-// Busiest are up to n hours of the week, the longest mean queue first, ties by the hour of the week.
+// Busiest returns up to n hours of the week, the longest mean queue first. Ties go to the earlier hour.
 func (p *Profile) Busiest(n int) []Slot {
 	var known []Slot
 	for s := range Slot(HoursPerWeek) {

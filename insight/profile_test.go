@@ -56,7 +56,7 @@ func TestProfileOfAHalfHourZone(t *testing.T) {
 	}
 }
 
-// The 90 % quantile holds nine of ten waits, drawn from queues whose length varies.
+// The 90 % quantile covers nine out of ten waits, drawn from queues of varying length.
 func TestWaitQuantile(t *testing.T) {
 	r := rand.New(rand.NewPCG(9, 10))
 	var u Usual

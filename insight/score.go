@@ -8,34 +8,34 @@ import (
 	"github.com/shortline/shortline"
 )
 
-// ScoredHorizons is up to how many hours ahead forecasts are scored.
+// ScoredHorizons is the longest horizon that is scored, in hours.
 const ScoredHorizons = scored
 
-// Score is how good forecasts of one horizon have been, in people, beside two forecasts that need no model.
+// Score is the forecast error at one horizon, in people, along with the errors of two naive forecasts.
 type Score struct {
 	// Horizon is in hours; 1 is the hour after the last one that was known.
 	Horizon int
-	// Count is over how many hours, decayed.
+	// Count is the number of hours scored, with decay.
 	Count float64
-	// MAE is the mean absolute error of what was told; LastWeek that of "as in the same hour last week"; Stays that of "stays as it
-	// is". All three are over the same hours: those for which all three had something to say.
+	// MAE is the mean absolute error of the served forecast. LastWeek is the error of "same hour last week", and Stays
+	// is the error of "no change". They cover only the hours for which all three had a forecast.
 	MAE, LastWeek, Stays float64
 	// Covered is the share of hours that fell into the band.
 	Covered float64
 }
 
-// Scores adds up how good forecasts have been over many stores. It may be used from several goroutines.
+// Scores sums forecast errors over many stores. It is safe for concurrent use.
 type Scores struct {
 	mu   sync.Mutex
-	at   time.Time // of the weights
+	at   time.Time // weights are relative to this time
 	sums [scored]struct{ n, model, week, stays, covered float64 }
 }
 
 // scoreHalfLife is the age at which an hour counts half in the scores.
 const scoreHalfLife = 7 * 24 * time.Hour
 
-// Judge replays one store's past: for each hour in [from, now) it holds what would have been told of it, when only the hours before
-// were seen, against what happened, at every horizon. It returns the number of comparisons.
+// Judge replays one store's history. For each hour in [from, now) and each horizon, it compares what happened with the
+// forecast made from earlier hours only. It returns the number of comparisons.
 func (s *Scores) Judge(rollups []shortline.Rollup, loc *time.Location, from, now time.Time) int {
 	m := newModel(loc, now, from.Add(-bandPast))
 	lengths := map[time.Time]float64{}
@@ -88,12 +88,12 @@ func (s *Scores) weightLocked(t time.Time) float64 {
 	if s.at.IsZero() {
 		s.at = t
 	}
-	if age := t.Sub(s.at); age > 10*scoreHalfLife { // rebase, before weights grow out of proportion
+	if age := t.Sub(s.at); age > 10*scoreHalfLife { // rebase before the weights grow too large
 		f := math.Exp2(-float64(age) / float64(scoreHalfLife))
 		for k := range s.sums {
 			sum := &s.sums[k]
-			sum.n, sum.model, sum.week, sum.stays, sum.covered = sum.n*f, sum.model*f, sum.week*f,
-				sum.stays*f, sum.covered*f
+			sum.n, sum.model, sum.week, sum.stays, sum.covered =
+				sum.n*f, sum.model*f, sum.week*f, sum.stays*f, sum.covered*f
 		}
 		s.at = t
 	}

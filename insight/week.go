@@ -1,9 +1,9 @@
-// Package insight tells from the past of a store's queue what it usually is and what it will be: the profile of the 168
-// hours of a week, forecasts with a band, and how good such forecasts have been.
+// Package insight derives a store's usual and future queue from its history. It provides a profile of the week's 168
+// hours, forecasts with a band, and scores for those forecasts.
 //
-// It promises that nothing is computed over all stores at once: everything here is a function of one store's hourly rollups, and
-// costs well under a millisecond. Hours of the week are those of the store's own clock, also over changes of daylight saving and in zones
-// that are off by half an hour. It knows no database and no HTTP.
+// Nothing is computed over all stores at once. Everything is a function of one store's hourly rollups, and takes well
+// under a millisecond. Hours of the week are in the store's local time, also across daylight saving changes and in
+// zones with half-hour offsets. The package knows no database and no HTTP.
 package insight
 
 import "time"
@@ -14,15 +14,15 @@ const HoursPerWeek = 7 * 24
 // Slot is an hour of the week, 0 to HoursPerWeek-1.
 type Slot uint8
 
-// SlotAt is the hour of the week that the clock on the wall in loc shows at t.
+// SlotAt returns the hour of the week at t, in the local time of loc.
 func SlotAt(t time.Time, loc *time.Location) Slot { return wallAt(t, loc).slot() }
 
-// wall is what a clock shows, in seconds since a Monday long ago, so that there is none below zero.
+// wall is a local time in seconds since a Monday long ago, so that it is never negative.
 type wall uint64
 
 func wallAt(t time.Time, loc *time.Location) wall {
 	_, offset := t.In(loc).Zone()
-	const monday = 3*24*3600 + 200_000*HoursPerWeek*3600 // before the first second of Unix time, a Thursday
+	const monday = 3*24*3600 + 200_000*HoursPerWeek*3600 // seconds before the Unix epoch, a Thursday
 	return wall(t.Unix() + int64(offset) + monday)
 }
 
@@ -34,12 +34,12 @@ func (s Slot) Day() int { return int(s) / 24 }
 // Hour is 0 to 23.
 func (s Slot) Hour() int { return int(s) % 24 }
 
-// quarters is in how many parts an hour in UTC is cut to find the slots that it covers: all zones in use are off UTC by a
-// multiple of 15 minutes, and change by one.
+// quarters is the number of parts into which a UTC hour is cut to find its slots. In all zones in use, offsets and
+// clock changes are multiples of 15 minutes.
 const quarters = 4
 
-// span is what of the week an hour in UTC covers: n slots, in order, with shares that add up to 1. Most hours cover one slot; in
-// zones off by half an hour, and where the clock is moved, there are two.
+// span is the part of the week that a UTC hour covers: n slots, in order, with shares that add up to 1. Most hours
+// cover one slot. They cover two in zones with half-hour offsets, and when the clock changes.
 type span struct {
 	slots  [quarters]Slot
 	shares [quarters]float64

@@ -7,8 +7,8 @@ import (
 	_ "time/tzdata" // the zones tested must be there on every machine
 )
 
-// zones have changes by an hour and by half an hour, offsets of half and of three quarters of an hour, and both sides of the
-// date line.
+// zones have changes by an hour and by half an hour, offsets of half and of three quarters of an hour, and both sides
+// of the date line.
 var zones = []string{"UTC", "America/New_York", "Europe/Berlin", "Asia/Kolkata", "Asia/Kathmandu",
 	"Australia/Lord_Howe", "Pacific/Apia",
 	"Pacific/Chatham", "Pacific/Kiritimati", "Pacific/Pago_Pago", "America/St_Johns", "Africa/Casablanca"}
@@ -22,7 +22,7 @@ func load(t testing.TB, name string) *time.Location {
 	return loc
 }
 
-// Every hour of two years: shares add up to 1, and what the clock on the wall shows at each quarter is among the slots.
+// In every hour of two years, the shares add up to 1, and the slots include the local time of each quarter.
 func TestSpansFollowTheClockOnTheWall(t *testing.T) {
 	for _, zone := range zones {
 		loc := load(t, zone)
@@ -47,7 +47,7 @@ func TestSpansFollowTheClockOnTheWall(t *testing.T) {
 	}
 }
 
-// A day of 23 hours has no hour from 2 to 3, one of 25 has it twice.
+// A 23-hour day has no hour from 2 to 3. A 25-hour day has it twice.
 func TestDaysOfOtherLengths(t *testing.T) {
 	loc := load(t, "Europe/Berlin")
 	for _, test := range []struct {
