@@ -34,7 +34,7 @@ func resolve(rules []rule) error {
 	return nil
 }
 
-// overlaps tells whether a span begins before the one before it ends.
+// overlaps reports whether a span begins before the previous one ends.
 func (r *rule) overlaps() bool {
 	for i := 1; i < len(r.times); i++ {
 		if r.times[i][0] < r.times[i-1][1] {
@@ -44,17 +44,17 @@ func (r *rule) overlaps() bool {
 	return false
 }
 
-// settle gives equal hours one form: sorted, and the whole day as such.
+// settle normalizes the hours: it sorts them, and marks a whole day as kindAllDay.
 func (r *rule) settle() {
 	slices.SortFunc(r.times, func(a, b [2]int) int { return cmp.Or(a[0]-b[0], a[1]-b[1]) })
 	r.times = slices.Compact(r.times)
 	if len(r.times) == 1 && r.times[0][0] == 0 && r.times[0][1] >= day-1 && r.times[0][1] <= day {
-		r.state, r.times = kindAllDay, nil // 00:00-23:59 is how many programs say it
+		r.state, r.times = kindAllDay, nil // many programs write this as 00:00-23:59
 	}
 }
 
-// arrange puts rules from Monday to Sunday, then holidays and dates, and neighbours with equal hours together. Of two
-// rules that speak of the same day the later counts, so what is closed all year stands behind the hours of a season.
+// arrange sorts rules from Monday to Sunday, then holidays and dates, and merges neighbours with equal hours. Of two
+// rules for the same day, the later one wins. So days that are closed all year come after a season's hours.
 func arrange(rules []rule) ([]rule, error) {
 	if slices.ContainsFunc(rules, func(r rule) bool { return r.isSeason() }) {
 		for i := range rules {
@@ -87,7 +87,7 @@ func (r *rule) isSeason() bool {
 		(strings.Contains(r.dates, "-") || !strings.ContainsAny(r.dates, "0123456789"))
 }
 
-// place returns where r stands among the others.
+// place returns r's sort key.
 func (r *rule) place() int {
 	switch {
 	case r.state == kindAppointment:
@@ -104,10 +104,10 @@ func (r *rule) place() int {
 	return bits.TrailingZeros(uint(r.days | 1<<7))
 }
 
-// holiday is a bit beside those of the days.
+// holiday is the bit after those of the seven days.
 const holiday = 1 << 7
 
-// bits returns the days of the week and the holidays of which a rule speaks wherever no date does.
+// bits returns the days of the week and the holiday bit that a rule covers. It is 0 for a rule with dates.
 func (r *rule) bits() int {
 	switch {
 	case r.dates != "" || r.always || r.state == kindAppointment:
@@ -120,7 +120,7 @@ func (r *rule) bits() int {
 	return r.days
 }
 
-// overlap tells whether two rules speak of the same day of the week.
+// overlap reports whether two rules cover the same day of the week.
 func overlap(rules []rule) bool {
 	seen := 0
 	for i, r := range rules {
@@ -132,8 +132,8 @@ func overlap(rules []rule) bool {
 	return false
 }
 
-// eachDay makes a rule of each day. Where several rules speak of a day, times later than those before are added ("Mo-Fr
-// 8-12, Mo-Do 14-17"), and anything else replaces ("daily 9-18, Sunday closed"). Behind ";" the first is not sure.
+// eachDay makes one rule for each day. If several rules cover a day, later times are added ("Mo-Fr 8-12, Mo-Do 14-17"),
+// and anything else replaces the earlier rule ("daily 9-18, Sunday closed"). After ";", adding is ambiguous.
 func eachDay(rules []rule) ([]rule, error) {
 	var days [8]rule
 	for _, r := range rules {
@@ -172,7 +172,7 @@ func eachDay(rules []rule) ([]rule, error) {
 	return arranged, nil
 }
 
-// take adds the times of another rule if they begin when those of r are over, and else becomes that rule.
+// take adds the times of o if they begin after those of r end. Otherwise it replaces r with o.
 func (r *rule) take(o rule) (added bool) {
 	if added = r.state == kindTime && o.state == kindTime && r.times[len(r.times)-1][1] <= o.times[0][0]; added {
 		o.times = slices.Concat(r.times, o.times)

@@ -6,12 +6,12 @@ import (
 	"unicode/utf8"
 )
 
-// atom is a word, a number or a sign of a text.
+// atom is a word, a number or a punctuation sign.
 type atom struct {
 	kind       byte // atomWord, atomNumber, or the sign itself
-	glued      bool // no blank before it
-	from, to   int  // where it stands in plain.folded
-	pos, after int  // where it stands in plain.text
+	glued      bool // no space before it
+	from, to   int  // its position in plain.folded
+	pos, after int  // its position in plain.text
 }
 
 const (
@@ -20,15 +20,15 @@ const (
 	atomUnknown = '?'
 )
 
-// plain is a text split into atoms. Folded has them in lower case and without accents, with one blank between, so that
-// a phrase of several atoms is a part of it.
+// plain is a text split into atoms. folded has them in lower case, without accents, and separated by single spaces. So
+// a phrase of several atoms is a substring of it.
 type plain struct {
 	text   string
 	folded string
 	atoms  []atom
 }
 
-// split takes a text apart. It takes time in proportion to the text.
+// split cuts a text into atoms in linear time.
 func split(text string) plain {
 	p := plain{text: text, atoms: make([]atom, 0, 2+len(text)/2)}
 	folded := make([]byte, 0, len(text)+len(text)/2)
@@ -84,12 +84,12 @@ func (p *plain) word(i, j int) string { return p.folded[p.atoms[i].from:p.atoms[
 // is tells whether atom i exists and is of the kind.
 func (p *plain) is(i int, kind byte) bool { return i < len(p.atoms) && p.atoms[i].kind == kind }
 
-// sign returns the plain sign that stands for r, a blank for what is invisible, and atomUnknown for others.
+// sign returns the plain sign for r: a space if r is invisible, and atomUnknown if there is none.
 func sign(r rune) byte {
 	switch {
 	case unicode.Is(unicode.Pd, r) || r == '\u2212' || r == '~' || r == '\uff5e': // dashes, minus, tildes
 		return '-'
-	case strings.ContainsRune("\n\r\u2028\u2029\u2022\u00b7", r): // a bullet stands between lines, too
+	case strings.ContainsRune("\n\r\u2028\u2029\u2022\u00b7", r): // bullets separate lines too
 		return '\n'
 	case r == '\u2019' || r == '`':
 		return '\''
@@ -97,13 +97,13 @@ func sign(r rune) byte {
 		return ':'
 	case r < utf8.RuneSelf && strings.ContainsRune(`,;|/&+:.'"()[]#`, r):
 		return byte(r)
-	case r == '\t' || unicode.In(r, unicode.Zs, unicode.Cf): // with the byte order mark and marks of direction
+	case r == '\t' || unicode.In(r, unicode.Zs, unicode.Cf): // includes byte order and direction marks
 		return ' '
 	}
 	return atomUnknown
 }
 
-// tag reads the HTML tag at pos. Those that only change how letters look are a blank, others end a line.
+// tag reads the HTML tag at pos. Tags that only style text count as a space. Others end the line.
 func tag(text string, pos int) (kind byte, after int) {
 	const longest = 80
 	n := strings.IndexByte(text[pos:min(len(text), pos+longest)], '>')

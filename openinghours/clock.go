@@ -9,12 +9,12 @@ import (
 const (
 	day     = 24 * 60
 	halfDay = day / 2
-	night   = 5 * 60 // until when the night lasts
+	night   = 5 * 60 // the end of the night
 )
 
 // clock is a time as it was written.
 type clock struct {
-	minute  int  // since midnight; without am or pm perhaps of the wrong half of the day
+	minute  int  // since midnight; may be 12 hours off if there is no am or pm
 	minutes bool // 9:00, not 9
 	padded  bool // 09:00
 	unit    bool // 9 Uhr, 9h
@@ -30,7 +30,7 @@ const (
 	fixed // noon or midnight
 )
 
-// span is a time of opening as it was written.
+// span is an opening period as it was written.
 type span struct {
 	from, to clock
 	late     bool // has no closing time: "17:00+", "5pm until late"
@@ -40,11 +40,11 @@ type span struct {
 // openEnd stands for the closing time of a span that has none.
 const openEnd = 10 * day
 
-// evidence is what a whole text tells about its clock.
+// evidence holds the hints in a whole text about whether it uses a 12-hour or a 24-hour clock.
 type evidence struct {
-	late bool // a time after 12:59 or before 1:00, or "9 Uhr", as only a clock of 24 hours has
+	late bool // a 24-hour time: after 12:59, before 1:00, or "9 Uhr"
 	half bool // am or pm
-	both bool // am and pm in one span, so that a span with one of them shares it: "11 AM – 2 PM, 7 – 10 PM"
+	both bool // some span has both am and pm, so a single mark covers both ends: "11 AM – 2 PM, 7 – 10 PM"
 }
 
 func (e *evidence) addSpan(s span) {
@@ -64,8 +64,8 @@ func (e *evidence) add(c clock) {
 
 func (c clock) isLate() bool { return c.half == unmarked && (c.minute >= halfDay+60 || c.minute < 60) }
 
-// resolve returns the minutes of s, from midnight on. Previous is where the span before it on the same day ends, or 0;
-// last tells whether it is the last of the day. What has two readings is an error that shows both.
+// resolve returns s in minutes since midnight. previous is the end of the day's previous span, or 0. last is true for
+// the day's last span. An ambiguous span gives an error that shows both readings.
 func (s *span) resolve(e evidence, previous int, last bool) (from, to int, err error) {
 	from, to = s.from.minute, s.to.minute
 	switch {
@@ -93,17 +93,17 @@ func (s *span) resolve(e evidence, previous int, last bool) (from, to int, err e
 	return from, to, err
 }
 
-// unmarked resolves a span without am and pm that has no time after 12:59.
+// unmarked resolves a span that has no am or pm, and no time after 12:59.
 //
-//   - A zero before the closing time shows a clock of 24 hours: 10:00-02:00.
-//   - Such a clock elsewhere in the text counts for spans that are no longer than a bar is open.
-//   - Hours alone that close "before" they open are those of a day: 9-5.
-//   - A second span that begins before the first ends is in the afternoon if hours alone are written: 9-12, 2-5.
+//   - A leading zero in the closing time shows a 24-hour clock: 10:00-02:00.
+//   - A 24-hour time elsewhere in the text decides for spans that are no longer than a bar's hours.
+//   - Bare hours that close "before" they open are daytime hours: 9-5.
+//   - A second span of bare hours that begins before the first ends is in the afternoon: 9-12, 2-5.
 func (s *span) unmarked(e evidence, previous int, last bool) (from, to int, err error) {
 	const longest = 16 * 60
 	from, to = s.from.minute, s.to.minute
 	late := e.late && !e.half
-	exact := s.from.minutes && s.to.minutes && !e.half // as programs write, too
+	exact := s.from.minutes && s.to.minutes && !e.half // programs write this form too
 	overnight := to <= from
 	switch {
 	case overnight && s.to.padded && !looksDaily(from, to), late && (s.from.padded || s.to.padded):
@@ -124,7 +124,7 @@ func (s *span) unmarked(e evidence, previous int, last bool) (from, to int, err 
 	return from, to, err
 }
 
-// looksDaily tells whether a span until the next morning looks like one of a day, as 09:00-05:00 does. Bars open later.
+// looksDaily reports whether an overnight span looks like daytime hours, as 09:00-05:00 does. Bars open later.
 func looksDaily(from, to int) bool { return from < 10*60 && to >= night }
 
 // opening finds the half of the day in which s opens if only the closing time has am or pm.
@@ -147,7 +147,7 @@ func (s *span) opening(e evidence, previous int) (int, error) {
 	return 0, s.unclear(morning, end, evening, end)
 }
 
-// confused tells whether s has 12 am or 12 pm where the other is likely meant, and returns both readings.
+// confused returns an error with both readings if s probably mixes up 12 am and 12 pm.
 func (s *span) confused() error {
 	a, b := s.from.minute, s.to.minute
 	switch {
@@ -161,7 +161,7 @@ func (s *span) confused() error {
 	return nil
 }
 
-// next returns the first time after the other at which a clock of 12 hours shows m.
+// next returns the first time later than after at which a 12-hour clock shows m.
 func next(m, after int) int {
 	for m <= after {
 		m += halfDay
@@ -185,8 +185,8 @@ func spanText(from, to int) string {
 	return b.String()
 }
 
-// writeSpan writes a span so that it reads on a clock of 24 hours only: what closes the next day has a closing time
-// with a zero, or one past 24:00.
+// writeSpan writes a span that can only be read as 24-hour time. A closing time on the next day has a leading zero or
+// is past 24:00.
 func writeSpan(b *strings.Builder, from, to int) {
 	if to == openEnd {
 		fmt.Fprintf(b, "%02d:%02d+", from/60, from%60)

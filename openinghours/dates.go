@@ -2,8 +2,8 @@ package openinghours
 
 import "fmt"
 
-// dates reads a month, a range of them, or days of one, with the day before or behind the month: Jun-Aug, Dec 24-26,
-// 24. Dez, 2026-12-24.
+// dates reads a month, a range of months, or days of a month. The day may come before or after the month: Jun-Aug, Dec
+// 24-26, 24. Dez, 2026-12-24.
 func (p *parser) dates() error {
 	if err := p.beginDays(); err != nil {
 		return err
@@ -57,7 +57,7 @@ func (p *parser) date(ahead int) (string, int) {
 	return monthCodes[t.n], 1
 }
 
-// lastDay reads the day at the end of a range, which is one if something follows that only days have.
+// lastDay reads the day at the end of a range. The number is a day if the next token can only follow a day.
 func (p *parser) lastDay(ahead int) (int, bool) {
 	t := p.tok(ahead)
 	switch p.tok(ahead + 1).kind {

@@ -12,7 +12,7 @@ var (
 	monthCodes = [13]string{"", "Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"}
 )
 
-// settleDays finds out in which language the days are written, and makes each token of a day kindDays.
+// settleDays detects the language of the day names, and turns each day token into kindDays.
 func settleDays(text string, tokens []token) error {
 	const all = 1<<len(languages) - 1
 	candidates, strong, found := all, 0, false
@@ -36,7 +36,7 @@ func settleDays(text string, tokens []token) error {
 			continue // "Mar" is March
 		}
 		in := candidates & t.languages()
-		if in == 0 { // languages are mixed, so each word stands for itself
+		if in == 0 { // languages are mixed, so each word is read alone
 			if in = t.languages() &^ int(t.weak); in == 0 {
 				in = t.languages()
 			}

@@ -7,8 +7,7 @@ import (
 	"strings"
 )
 
-// decode decodes a text that is JSON, or a value as PHP stores it (WP Store Locator exports such). Ok is false for
-// others.
+// decode decodes JSON or a serialized PHP value, which WP Store Locator exports. ok is false for other texts.
 func decode(text string) (v any, ok bool, err error) {
 	text = strings.TrimSpace(text)
 	if strings.HasPrefix(text, "a:") {
@@ -28,14 +27,14 @@ func decode(text string) (v any, ok bool, err error) {
 	return v, true, nil
 }
 
-// php reads what serialize() of PHP wrote. Text is what is left.
+// php reads the output of PHP's serialize(). text is the unread rest.
 type php struct{ text string }
 
 func (p *php) value(depth int) (any, bool) {
 	kind, _ := p.until(":")
 	switch kind {
 	case "s":
-		if _, ok := p.until(`:"`); !ok { // its length counts bytes of an encoding that may have changed
+		if _, ok := p.until(`:"`); !ok { // skip the byte length: the encoding may have changed
 			return nil, false
 		}
 		return p.until(`";`)
@@ -52,7 +51,7 @@ func (p *php) value(depth int) (any, bool) {
 	return nil, false
 }
 
-// array reads an array, which is a list if it has no text for a key.
+// array reads an array. One without string keys becomes a list.
 func (p *php) array(depth int) (any, bool) {
 	const deepest = 8
 	count, ok := p.until(":{")
@@ -86,7 +85,7 @@ func (p *php) array(depth int) (any, bool) {
 	return list, true
 }
 
-// until consumes the text up to a mark and the mark.
+// until consumes the text up to and including mark.
 func (p *php) until(mark string) (string, bool) {
 	before, after, ok := strings.Cut(p.text, mark)
 	p.text = after

@@ -6,9 +6,10 @@ import (
 	"unicode/utf8"
 )
 
-// check returns a text that shortline.ParseHours takes, unless its writer can hardly have meant what it says:
+// check takes a text that shortline.ParseHours accepts. It returns the text, unless the writer probably meant something
+// else:
 //
-//   - a span that reads as one of a clock of 12 hours: 9:00-5:00
+//   - a span that looks like 12-hour time: 9:00-5:00
 //   - a second opening after ";", which replaces the first: Mo-Fr 09:00-12:00; 14:00-18:00
 //
 // It does not allocate unless it finds something.
@@ -19,7 +20,7 @@ func check(text string) (string, error) {
 			e.add(l.clock)
 		}
 	}
-	var rule, before part // between two ";", and the one before it
+	var rule, before part // the current rule between two ";", and the previous one
 	previous := 0         // where the last span of the same day ends
 	l := lexeme{}
 	for more := true; more; {
@@ -56,8 +57,8 @@ func check(text string) (string, error) {
 	return text, nil
 }
 
-// hasClockYears tells whether a text without other times has two numbers that shortline.ParseHours takes for years, but
-// which are an hour or more apart as times: 1900-2300.
+// hasClockYears detects times that shortline.ParseHours would read as years: 1900-2300. They must be at least an hour
+// apart, and the text must have no other times.
 func hasClockYears(text string) bool {
 	if strings.Contains(text, ":") {
 		return false
@@ -78,7 +79,7 @@ func hasClockYears(text string) bool {
 	return false
 }
 
-// part is a rule of the opening_hours form, or several that commas join.
+// part is one rule in opening_hours syntax, or several joined by commas.
 type part struct {
 	pos, end       int
 	first          int // where its first time begins, plus 1; 0 if it has none
@@ -87,12 +88,12 @@ type part struct {
 	begins, ends   int  // the minutes of its first and its last time
 }
 
-// days returns what stands before the first time.
+// days returns the text before the first time.
 func (r *part) days(text string) string {
 	return strings.Trim(text[r.pos:max(r.pos, r.first-1)], " :")
 }
 
-// replaces reports r if it has the days of the rule before it, or none, and so leaves nothing of that rule.
+// replaces returns an error if r fully overrides the previous rule, because it names the same days or none.
 func (r *part) replaces(text string, before *part) error {
 	if !r.afterSemicolon || !r.open || !before.open || r.first == 0 || before.first == 0 {
 		return nil
@@ -106,8 +107,8 @@ func (r *part) replaces(text string, before *part) error {
 	return secondOpening(first, second, r.begins >= before.ends)
 }
 
-// secondOpening is the error about hours after ";" that have no days of their own. Later tells whether they can be a
-// second opening on the days before.
+// secondOpening returns the error for hours after ";" that have no days of their own. later is true if they could be a
+// second opening on the previous rule's days.
 func secondOpening(first, second string, later bool) error {
 	advice := "write the days before it, as in Sa " + second
 	if later {
@@ -119,7 +120,7 @@ func secondOpening(first, second string, later bool) error {
 	return doubtf(`%s after ";" can replace the hours before it: %s`, quote(second), advice)
 }
 
-// lexeme is a part of a text of the opening_hours form. Its kind is one of those below, or the sign itself.
+// lexeme is a token of opening_hours syntax. Its kind is one of those below, or the sign itself.
 type lexeme struct {
 	kind     byte
 	pos, end int
@@ -161,7 +162,7 @@ func (l *lexeme) next(text string) bool {
 	case b < utf8.RuneSelf:
 		l.kind = b
 		l.end++
-	default: // dashes, and blanks, which are signs like any other
+	default: // dashes and spaces are ordinary signs here
 		r, size := utf8.DecodeRuneInString(text[l.pos:])
 		l.kind = sign(r)
 		l.end += size

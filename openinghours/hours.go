@@ -2,7 +2,7 @@ package openinghours
 
 import "fmt"
 
-// This file reads what is said of the days: times, closed, 24 hours, by appointment.
+// This file reads the hours of a rule: times, closed, 24 hours, by appointment.
 
 func (p *parser) times() error {
 	r := &p.rule
@@ -66,7 +66,7 @@ func (p *parser) wholeDay(state kind) error {
 	return nil
 }
 
-// appointment reads "or by appointment" behind all hours.
+// appointment reads "or by appointment" after all hours.
 func (p *parser) appointment() error {
 	if err := p.flush(); err != nil {
 		return err

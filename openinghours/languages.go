@@ -1,28 +1,28 @@
 package openinghours
 
-// language is what the reader knows of one language. Forms are in plain spelling: case and accents do not matter. Those
-// of days and months are divided by blanks, phrases by commas.
+// language is the vocabulary of one language. Case and accents do not matter. Spaces separate the forms of days and
+// months, and commas separate phrases.
 type language struct {
 	name string
 	days [7]string // Monday first
-	// weak forms count as days of this language only beside one that is surely its own: "Di" alone is German.
+	// weak forms count as days of this language only next to a day that clearly belongs to it. "Di" alone is German.
 	weak   string
 	months [12]string
 	phrases
 }
 
-// phrases mean the same whatever the language of the days beside them.
+// phrases mean the same regardless of the language of the day names.
 type phrases struct {
 	to, and           string
 	noon, midnight    string
-	hour              string // stands behind a time on a clock of 24 hours
+	hour              string // follows a 24-hour time
 	closed, allDay    string
 	daily             string
 	weekdays, weekend string
 	unclear           string // days that include Saturday for some people and not for others
 	holidays          string
 	appointment       string
-	skip              string // changes nothing
+	skip              string // ignored words
 }
 
 var languages = [...]language{
@@ -221,7 +221,7 @@ var languages = [...]language{
 	},
 }
 
-// silence is what people and programs write where they know no hours.
+// silence lists what people and programs write for unknown hours.
 const silence = "n/a, n.a, na, n/d, nd, n.d, none, unknown, not known, tbd, tba, tbc, t.b.d, null, nil, nan, " +
 	"not available, not specified, not set, no data, no information, to be determined, to be announced, " +
 	"to be confirmed, unbekannt, k.A, keine Angabe, keine Angaben, inconnu, non renseigné, non communiqué, " +

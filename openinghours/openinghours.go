@@ -1,7 +1,7 @@
-// Package openinghours reads opening hours as people and programs write them, and writes them in OpenStreetMap's
-// opening_hours form, which the rest of Shortline understands.
+// Package openinghours reads opening hours as people and programs write them. It converts them to OpenStreetMap's
+// opening_hours syntax, which the rest of Shortline understands.
 //
-// What can mean two things is never guessed: the error shows both spellings. The languages it knows are in one table.
+// It never guesses at an ambiguous text: the error shows how to write each meaning. One table holds all its languages.
 package openinghours
 
 import (
@@ -14,15 +14,15 @@ import (
 	"github.com/shortline/shortline"
 )
 
-// MaxTextBytes is the length up to which a text is read.
+// MaxTextBytes is the length of the longest text that is read.
 const MaxTextBytes = 8 << 10
 
-// Read returns text in the form that shortline.ParseHours reads. What ParseHours takes by the letter comes back
-// unchanged, if it means what it says.
+// Read converts text to the syntax of shortline.ParseHours. A text that is already exactly in that syntax is returned
+// unchanged, unless its writer probably meant something else.
 //
-// A text that says nothing ("", "N/A", "-") gives "" and no error. One that says something without hours ("by
-// appointment") gives an error, as does one that cannot be read or could mean two things. Errors are for whoever wrote
-// the text: one sentence without a full stop, which names the part and says what to write instead.
+// A text without information ("", "N/A", "-") gives "" and no error. A text that is unreadable, ambiguous, or has
+// information but no hours ("by appointment") gives an error. Errors are meant for the text's writer. Each is one
+// sentence without a full stop, which quotes the faulty part and says what to write instead.
 func Read(text string) (string, error) {
 	if inner, ok := quoted(text); ok {
 		if hours, err := Read(inner); err == nil && hours != "" {
@@ -47,7 +47,7 @@ func Read(text string) (string, error) {
 	switch {
 	case ours == nil || errors.As(ours, new(doubt)):
 		return hours, ours
-	case err == nil: // it overlooks what mappers type beside the rules, but knows the rules better
+	case err == nil: // ParseHours skips the extra text that mappers add, but knows the syntax better
 		return check(text)
 	case ours == errSpecial:
 		return "", err
@@ -55,8 +55,8 @@ func Read(text string) (string, error) {
 	return "", ours
 }
 
-// quoted returns what stands in quotation marks that are around a whole text. They are left over from a table, and make
-// a comment of hours.
+// quoted strips quotation marks around a whole text. They are left over from a table, and would turn the hours into a
+// comment.
 func quoted(text string) (string, bool) {
 	if len(text) < 2 || text[0] != '"' || text[len(text)-1] != '"' {
 		return "", false
@@ -65,8 +65,8 @@ func quoted(text string) (string, bool) {
 	return inner, !strings.Contains(inner, `"`) && strings.ContainsAny(inner, "0123456789")
 }
 
-// Week is Read for the text of each day, Monday first. A day whose text says nothing is left out; if all are, the
-// result is "". An error names the day.
+// Week is like Read, with one text for each day, Monday first. It skips days without information, and returns "" if it
+// skips all. An error names the day.
 func Week(days [7]string) (string, error) {
 	var week, rules []rule
 	for i, text := range days {
@@ -84,7 +84,7 @@ func Week(days [7]string) (string, error) {
 	return finish(week)
 }
 
-// readDay makes rules of the hours of one day, or none if the text says nothing.
+// readDay parses one day's hours into rules. It returns none if the text has no information.
 func readDay(text string) ([]rule, error) {
 	if len(text) > MaxTextBytes {
 		return nil, fmt.Errorf("is %d bytes long, at most %d are read", len(text), MaxTextBytes)
@@ -105,7 +105,7 @@ func readDay(text string) ([]rule, error) {
 	return rules, err
 }
 
-// doubt is the error about what ParseHours may take, but can mean something else.
+// doubt is the error for a text that ParseHours may accept, but that can mean something else.
 type doubt string
 
 func (d doubt) Error() string { return string(d) }
@@ -115,7 +115,7 @@ func doubtf(format string, args ...any) error { return doubt(fmt.Sprintf(format,
 // errSpecial is the error about a text that only shortline.ParseHours can judge.
 var errSpecial = errors.New("has parts of the opening_hours form")
 
-// read makes rules of a text; none if it says nothing.
+// read parses a text into rules. It returns none if the text has no information.
 func read(text string) ([]rule, error) {
 	v, ok, err := decode(text)
 	if err != nil {
@@ -156,7 +156,7 @@ func saysNothing(p *plain) bool {
 		words().silence[strings.Trim(p.folded, ` .-#()"`)]
 }
 
-// finish writes rules, and has shortline.ParseHours confirm what came out.
+// finish formats rules, and checks the result with shortline.ParseHours.
 func finish(rules []rule) (string, error) {
 	if len(rules) == 0 {
 		return "", nil

@@ -19,7 +19,7 @@ func testRead(t *testing.T, readings []reading) {
 	}
 }
 
-// What ParseHours takes and means what it says comes back to the letter.
+// An unambiguous text that ParseHours accepts is returned unchanged.
 func TestReadUnchanged(t *testing.T) {
 	for _, text := range []string{
 		"24/7", "Mo-Fr 08:00-18:00; PH off", "mo-FR 6:00-21:00 ;", "Mo,Tu,We 09:00-17:00", "Mo-Su", "off",
@@ -158,7 +158,7 @@ func TestReadFaults(t *testing.T) {
 	}
 }
 
-// What only the opening_hours form has is left to ParseHours, whatever it takes by now.
+// Syntax that only opening_hours has is left to ParseHours, whether it accepts it or not.
 func TestReadSpecial(t *testing.T) {
 	for _, text := range []string{"sunrise-sunset", "Mo-Fr 08:00-sunset", "easter off", "Mo[1] +2 days 09:00-17:00",
 		"2030-2032 8.00-17.00"} {

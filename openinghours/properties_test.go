@@ -10,7 +10,8 @@ import (
 	"github.com/shortline/shortline"
 )
 
-// sound checks what holds for any text: ParseHours takes what comes out, Read leaves it alone, and errors can be shown.
+// sound checks the invariants for any text: ParseHours accepts the output, Read does not change the output again, and
+// errors can be displayed.
 func sound(t *testing.T, text string, read func() (string, error)) {
 	t.Helper()
 	got, err := read()
@@ -33,7 +34,7 @@ func sound(t *testing.T, text string, read func() (string, error)) {
 	}
 }
 
-// checkAdvice checks that both spellings that an error shows are read as they stand.
+// checkAdvice checks that both spellings that an error suggests are read unchanged.
 func checkAdvice(t *testing.T, message string) {
 	t.Helper()
 	_, advice, ok := strings.Cut(message, "can mean two things: write ")
@@ -65,7 +66,7 @@ func FuzzRead(f *testing.F) {
 	})
 }
 
-// TestReadPieces puts texts together from pieces of real ones, which finds more than random bytes in a short time.
+// TestReadPieces builds texts from pieces of real ones. In a short run, this finds more bugs than random bytes do.
 func TestReadPieces(t *testing.T) {
 	pieces := strings.Split("Mo Mon lundi Mar Di Ma So PH Feiertage daily werktags 9 09 12 17 24 9:00 09:00 5:00 "+
 		"13:30 0:00 900 1700 2030 am pm h Uhr noon - – to a bis , ; / + : . ( | \n & [ ] \" || closed off 24h 24/7 "+
@@ -98,14 +99,14 @@ func TestLanguagesAgree(t *testing.T) {
 		for _, l := range languages {
 			text := l.write(rnd, hours)
 			got, err := Read(text)
-			if err != nil || got != want && got != text { // ParseHours takes some of the English ones as they are
+			if err != nil || got != want && got != text { // ParseHours accepts some English texts as they are
 				t.Fatalf("week %d in %s: Read(%q) = %q, %v, want %q", i, l.name, text, got, err, want)
 			}
 		}
 	}
 }
 
-// randomWeek returns a week as Week takes it and as minutes of the day; no minutes are a closed day.
+// randomWeek returns a week both as input for Week and as minutes of the day. A closed day has no minutes.
 func randomWeek(rnd *rand.Rand) (plain [7]string, hours [7][]int) {
 	for d := range plain {
 		plain[d] = "closed"
@@ -131,7 +132,7 @@ func spell(hours []int, clock func(int) string, to string) string {
 	return strings.Join(spans, ", ")
 }
 
-// write writes a week in the language, with one of the forms that it has for each thing.
+// write formats a week in the language, and picks one form for each word.
 func (l language) write(rnd *rand.Rand, hours [7][]int) string {
 	clock := []func(int) string{
 		func(m int) string { return fmt.Sprintf("%d:%02d", m/60, m%60) },

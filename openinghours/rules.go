@@ -7,7 +7,7 @@ import (
 
 // selector is the days of a rule. An empty one stands for every day.
 type selector struct {
-	dates    string // as Dec 24-26, or ""
+	dates    string // such as Dec 24-26, or ""
 	days     int    // a bit for each day, Monday is bit 0
 	holidays bool
 }
@@ -17,28 +17,28 @@ func (s selector) hasDays() bool { return s != selector{} }
 // rule is what a text says about some days.
 type rule struct {
 	selector
-	state    kind // kindTime, kindClosed, kindAllDay or kindAppointment; 0 as long as only days are known
+	state    kind // kindTime, kindClosed, kindAllDay or kindAppointment; 0 while only the days are known
 	spans    []span
 	times    [][2]int // resolved, in minutes from midnight
-	after    kind     // the strongest sign between this rule and the one before it
+	after    kind     // the strongest separator between the previous rule and this one
 	always   bool     // closed in each season
 	trailing bool     // the days follow the hours: "9-5 Mon-Fri"
 	pos, end int
 	text     string
-	owner    string // what errors about its times begin with
+	owner    string // the prefix of errors about its times
 }
 
 func (r *rule) empty() bool { return r.pos == r.end }
 
-// parser makes rules of tokens. It reads from left to right, without going back.
+// parser turns tokens into rules. It reads from left to right without backtracking.
 type parser struct {
 	text   string
 	tokens []token
 	i      int
-	rule   rule // the one that is being read
+	rule   rule // the current rule
 	rules  []rule
-	sign   kind   // the strongest since the last token that is none
-	turned bool   // hours stand before their days in the whole text
+	sign   kind   // the strongest separator since the last other token
+	turned bool   // hours come before their days throughout the text
 	season string // the months of the last rule, if it has hours for a part of the year
 }
 
@@ -99,7 +99,7 @@ func (p *parser) next() error {
 	return p.fault(example)
 }
 
-// tok returns the token that is the given number ahead, or the last.
+// tok looks ahead by the given number of tokens. Past the end, it returns the last token.
 func (p *parser) tok(ahead int) *token { return &p.tokens[min(p.i+ahead, len(p.tokens)-1)] }
 
 func (p *parser) separate(sign kind) error {
@@ -108,7 +108,8 @@ func (p *parser) separate(sign kind) error {
 	return nil
 }
 
-// dash reads a dash outside ranges: before a line, behind days ("Monday - 9-5", "Sonn- und Feiertage"), between rules.
+// dash reads a dash outside a range: at the start of a line, after days ("Monday - 9-5", "Sonn- und Feiertage"), or
+// between rules.
 func (p *parser) dash() error {
 	switch r := &p.rule; {
 	case p.i == 0 || p.sign == kindLine, r.state == 0 && r.hasDays(), r.state != 0 && p.tok(1).isDay():

@@ -8,10 +8,10 @@ import (
 	"strings"
 )
 
-// This file reads the hours that programs write as values: openingHours and openingHoursSpecification of schema.org,
-// objects with a key for each day, and lists of periods.
+// This file reads structured hours: schema.org's openingHours and openingHoursSpecification, objects with a key for
+// each day, and lists of periods.
 
-// names of fields, in lower case and without "_", "-" and blanks. The first that an object has counts.
+// These are field names, in lower case and without "_", "-" and spaces. The first one that an object has is used.
 var (
 	dayFields    = []string{"dayofweek", "openday", "weekday", "day", "days"}
 	openFields   = []string{"opens", "opentime", "openingtime", "start", "starttime", "startlocaltime", "from", "open"}
@@ -79,7 +79,7 @@ func empty(v any) bool {
 	return false
 }
 
-// read adds what a value says about the days, or about those that it names if none are given.
+// read adds the rules of a value for the days in on. If on is empty, it uses the days that the value names.
 func (r *values) read(v any, on selector, depth int) error {
 	const deepest = 8
 	if depth > deepest {
@@ -183,8 +183,8 @@ func (r *values) object(f fields, on selector, depth int) error {
 	return nil
 }
 
-// span reads the two ends of a span. From midnight to the same midnight is closed in schema.org, as Google reads it,
-// and not clear elsewhere.
+// span reads the two ends of a span. In schema.org, Google reads midnight to the same midnight as closed. Elsewhere it
+// is ambiguous.
 func (r *values) span(from, to any, on selector, schema bool) error {
 	a, b := timeText(from), timeText(to)
 	switch {
@@ -218,7 +218,7 @@ func timeText(v any) string {
 		if f["time"] != nil {
 			return timeText(f["time"])
 		}
-		hour, _ := f.get([]string{"hours", "hour"}).(float64) // programs leave out what is 0
+		hour, _ := f.get([]string{"hours", "hour"}).(float64) // programs omit zero fields
 		minute, _ := f.get([]string{"minutes", "minute"}).(float64)
 		if hour >= 0 && hour <= 24 && minute >= 0 && minute < 60 {
 			return fmt.Sprintf("%02d:%02d", int(hour), int(minute))

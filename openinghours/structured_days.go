@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// selector returns the days and dates that an object names for its hours, or those around it.
+// selector returns the days and dates that an object names, or else those of the enclosing value.
 func (f fields) selector(on selector) (selector, error) {
 	day := f.get(dayFields)
 	if open, ok := f["open"].(map[string]any); ok && day == nil {
@@ -41,7 +41,7 @@ func (f fields) selector(on selector) (selector, error) {
 	return on, nil
 }
 
-// dateText returns 2030-12-24, perhaps with a time behind it, as 2030 Dec 24; "" if it is none.
+// dateText converts 2030-12-24, with or without a time, to 2030 Dec 24. It returns "" if text is not a date.
 func dateText(text string) string {
 	p := split(text[:min(len(text), len("2030-12-24"))])
 	if t := tokenize(&p); len(t) == 2 && t[0].kind == kindDate {
@@ -84,8 +84,8 @@ type dayField struct {
 	selector
 }
 
-// days returns the fields that are called after days. They are read together, since one can tell the language of the
-// others.
+// days returns the fields that are named after days. They are read together, because one name can reveal the language
+// of the others.
 func (f fields) days() ([]dayField, error) {
 	var all []dayField
 	for key := range f {

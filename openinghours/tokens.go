@@ -6,7 +6,7 @@ import "strconv"
 type token struct {
 	meaning
 	clock
-	pos, end int // where it stands in the text
+	pos, end int // its position in the text
 }
 
 // tokenize reads the atoms of a text. The last token is kindEnd.
@@ -32,7 +32,7 @@ func tokenize(p *plain) []token {
 				t.clock = clock{minute: t.n, half: fixed}
 			}
 		case '-':
-			if t.meaning, n = v.match(p, i); n == 0 { // "-feira" is no range
+			if t.meaning, n = v.match(p, i); n == 0 { // "-feira" is not a range
 				t.kind, n = kindTo, 1
 			}
 		case ',', '&', '/':
@@ -119,10 +119,10 @@ func number(v *vocabulary, p *plain, i int) (token, int) {
 	return t, n
 }
 
-// toDay puts a time with am or pm on the clock of 24 hours. It cannot do so for 15 am.
+// toDay converts a time with am or pm to 24-hour time. It returns false for a time such as 15 am.
 func (c *clock) toDay() bool {
 	switch hour := c.minute / 60; {
-	case hour > 12: // 17:00 pm says it twice
+	case hour > 12: // the pm in 17:00 pm is redundant
 		ok := c.half == pm && hour < 24
 		c.half = unmarked
 		return ok
@@ -134,7 +134,7 @@ func (c *clock) toDay() bool {
 	return true
 }
 
-// minutes reads what follows an hour: ":30", ".30", "h30", " Uhr 30", and seconds, which do not count.
+// minutes reads what follows an hour: ":30", ".30", "h30", " Uhr 30". It skips seconds.
 func minutes(v *vocabulary, p *plain, i int) (minute, took int) {
 	if !p.is(i+1, atomNumber) || len(p.word(i+1, i+1)) != 2 {
 		return 0, 0

@@ -9,13 +9,13 @@ type kind uint8
 
 const (
 	kindUnread kind = iota // a word or sign without a meaning here
-	kindSkip               // changes nothing
-	kindHour               // "Uhr", "h": changes nothing, but shows a clock of 24 hours
+	kindSkip               // ignored
+	kindHour               // "Uhr", "h": only shows a 24-hour clock
 	kindDay                // meaning.days
 	kindMonth              // n: 1 to 12
 	kindDays               // n: a bit for each day, Monday is bit 0
 	kindHoliday
-	kindUnclear // days that hold Saturday for some people
+	kindUnclear // days that include Saturday for some people
 	kindDate    // n: year<<9 | month<<5 | day
 	kindTime    // clock
 	kindHalf    // n: am or pm
@@ -26,11 +26,11 @@ const (
 	kindLate // "late", in place of a closing time
 	kindColon
 	kindBreak // ";"
-	kindLine  // the end of a line, or what stands for it
+	kindLine  // a line break or its equivalent
 	kindAppointment
 	kindClosed
 	kindAllDay
-	kindSpecial // of the opening_hours form, which shortline.ParseHours knows better
+	kindSpecial // opening_hours syntax that is left to shortline.ParseHours
 	kindEnd
 )
 
@@ -50,7 +50,7 @@ type meaning struct {
 
 type vocabulary struct {
 	phrases map[string]meaning
-	longest map[string]int // how many atoms the longest phrase has that begins with this one
+	longest map[string]int // by first atom, the number of atoms in the longest phrase
 	silence map[string]bool
 }
 
