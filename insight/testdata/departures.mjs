@@ -11,7 +11,9 @@ const counts = new Map()
 const step = 250_000
 let first = Infinity, last = 0
 for (let at = 0; ; at += step) {
-  const rows = await parquetReadObjects({ file, compressors, columns: ['date', 'origin'], rowStart: at, rowEnd: at + step })
+  const rows = await parquetReadObjects({
+    file, compressors, columns: ['date', 'origin'], rowStart: at, rowEnd: at + step,
+  })
   if (rows.length === 0) break
   for (const { date, origin } of rows) {
     const i = airports.indexOf(origin)
@@ -25,5 +27,7 @@ for (let at = 0; ; at += step) {
 }
 console.log(['hour', ...airports].join(','))
 for (let hour = first; hour <= last; hour++) {
-  console.log([new Date(hour * 3_600_000).toISOString().slice(0, 13), ...(counts.get(hour) ?? airports.map(() => 0))].join(','))
+  console.log(
+    [new Date(hour * 3_600_000).toISOString().slice(0, 13), ...(counts.get(hour) ?? airports.map(() => 0))].join(','),
+  )
 }
