@@ -17,15 +17,15 @@ import (
 	"time"
 )
 
-// Answer is what came beside the JSON, and the JSON itself. It is part of every answer.
+// Answer holds a response's metadata and raw JSON. Every response type embeds it.
 type Answer struct {
 	Raw       []byte // the body as it was sent
 	Status    int
-	Region    string // who served it
-	Token     string // the place in history that the answer stands for
+	Region    string // the region that served it
+	Token     string // the point in history that the response reflects
 	RequestID string
 	ETag      string
-	date      string // the header
+	date      string // the Date header
 }
 
 // Consistency says how fresh a read must be.
@@ -34,7 +34,7 @@ type Consistency string
 // The consistencies.
 const (
 	SessionDefault Consistency = ""         // at least what the session has seen
-	Eventual       Consistency = "eventual" // whatever the node has; outside of the session, which learns nothing from it
+	Eventual       Consistency = "eventual" // whatever the node has; neither uses nor updates the session
 	Strong         Consistency = "strong"   // as of now at the primary region
 )
 
@@ -55,13 +55,13 @@ type call struct {
 	condition   Condition
 	// repeatable: sending it twice is as good as sending it once.
 	repeatable bool
-	// read: it takes part in the session with its consistency.
+	// read is true if the call takes part in the session, according to its consistency.
 	read        bool
 	consistency Consistency
 }
 
-// do sends a call until it is answered, is refused for good, or has had its attempts, and decodes the answer into into,
-// where that is not nil. attempts is how often it was sent.
+// do sends a call until it succeeds, fails permanently, or runs out of attempts. If into is not nil, it receives the
+// decoded response. attempts is how often the call was sent.
 func (c *Client) do(ctx context.Context, cl call, into any) (ans Answer, attempts int, err error) {
 	maybeApplied := false
 	for attempts = 1; ; attempts++ {
@@ -86,7 +86,7 @@ func (c *Client) do(ctx context.Context, cl call, into any) (ans Answer, attempt
 	}
 }
 
-// ask is do for an answer of a type of its own, of which an Answer is a part.
+// ask is like do, for a response type that embeds Answer.
 func ask[T any, P interface {
 	*T
 	keep(Answer)
@@ -102,8 +102,8 @@ func ask[T any, P interface {
 
 func (a *Answer) keep(came Answer) { *a = came }
 
-// once sends a call once. The error is a *Problem, an *UnreachableError, the context's, or about an answer that is not
-// of this API.
+// once makes one attempt. The error is a *Problem, an *UnreachableError, the context's error, or says that the response
+// is not from this API.
 func (c *Client) once(ctx context.Context, cl call, attempt int, into any) (Answer, error) {
 	base := c.server
 	if cl.admin {
@@ -160,7 +160,7 @@ func (c *Client) once(ctx context.Context, cl call, attempt int, into any) (Answ
 	return ans, nil
 }
 
-// request builds the request of one attempt, and tells which of the tokens seen its answer's token will cover.
+// request builds the request of one attempt. It also returns the tokens in seen that the response's token will cover.
 func (c *Client) request(
 	ctx context.Context, base string, cl call, attempt int, seen []string,
 ) (*http.Request, []string, error) {
@@ -205,18 +205,18 @@ func (c *Client) request(
 			covered = seen
 		}
 	case attempt == 1:
-		covered = seen // a write that came again may be answered with the token of its first time
+		covered = seen // a replayed write may return the token of its first attempt
 	}
 	req.URL.RawQuery = query.Encode()
 	return req, covered, nil
 }
 
-// unreachable tells the end of the caller's context from that of the attempt and from a broken connection.
+// unreachable distinguishes the end of the caller's context from an attempt's timeout and from a broken connection.
 func (c *Client) unreachable(ctx, attempt context.Context, base string, err error) error {
 	var body *bodyError
 	switch {
 	case errors.As(err, &body):
-		return body.err // the stream to be sent could not be read: not the server's fault
+		return body.err // reading the request body failed, which is not the server's fault
 	case ctx.Err() != nil:
 		return context.Cause(ctx)
 	case attempt.Err() != nil:
@@ -243,10 +243,10 @@ func decode(resp *http.Response, body []byte, into any) error {
 type retryPolicy struct {
 	attempts   int
 	base, most time.Duration // the wait doubles from base to most
-	patience   time.Duration // a server that asks to wait longer is not waited for
+	patience   time.Duration // no retry if the server asks for a longer wait
 }
 
-// next tells whether to send again after the attempt failed with err, and how long to wait at least.
+// next reports whether to retry after the attempt failed with err, and the minimum wait.
 func (r retryPolicy) next(repeatable, stream bool, attempt int, err error) (wait time.Duration, again bool) {
 	if attempt >= r.attempts || stream {
 		return 0, false
@@ -275,7 +275,7 @@ func (r retryPolicy) next(repeatable, stream bool, attempt int, err error) (wait
 	return 0, false
 }
 
-// jitter is between 0 and d, so that clients that failed together do not come back together.
+// jitter returns a random time between 0 and d, so that clients that failed together do not retry together.
 func jitter(d time.Duration) time.Duration {
 	if d <= 0 {
 		return 0
@@ -283,7 +283,7 @@ func jitter(d time.Duration) time.Duration {
 	return rand.N(d)
 }
 
-// sleep waits, and is false when the context ended first.
+// sleep waits for d. It returns false if the context ends first.
 func sleep(ctx context.Context, d time.Duration) bool {
 	t := time.NewTimer(d)
 	defer t.Stop()
@@ -295,8 +295,8 @@ func sleep(ctx context.Context, d time.Duration) bool {
 	}
 }
 
-// progressReader moves the deadline of the attempt with every piece of the stream that the server takes; while the
-// source itself is slow to yield, the deadline rests.
+// progressReader extends the attempt's deadline whenever the server takes more of the stream. The deadline is paused
+// while it waits for the source.
 type progressReader struct {
 	r        io.Reader
 	deadline *time.Timer

@@ -1,9 +1,13 @@
-// Package client is the Go client of Shortline's HTTP API: the command line, nodes that forward, and tests use it.
+// Package client is the Go client of Shortline's HTTP API. The command line, benchmarks and tests use it.
 //
-// It promises that every call has a deadline and a bounded number of attempts, that nothing is sent twice which is not
-// safe to send twice, that one session never sees the world go backwards even when its calls go to several regions, and
-// that no answer fills the memory. It knows the API as the contract writes it and the domain types; it must not know
-// anything of how a server works.
+// It promises that:
+//
+//   - Every call has a deadline and a bounded number of attempts.
+//   - A request is retried only if that is safe.
+//   - A session never sees older data than it has seen before, even if its calls go to several regions.
+//   - The size of a response is bounded.
+//
+// It knows the documented API and the domain types. It must not know how a server works.
 package client
 
 import (
@@ -22,25 +26,26 @@ import (
 type Config struct {
 	// Server is the base URL of the public API, "http://127.0.0.1:8080".
 	Server string
-	// AdminServer is the base URL of the admin API; empty where no key is managed.
+	// AdminServer is the base URL of the admin API. It may be empty if no admin calls are made.
 	AdminServer string
 	// Key is an API key in its secret form; empty sends none.
 	Key string
-	// Session carries the newest token from call to call. Clients of several regions may share one; nil makes a new one.
+	// Session carries the newest token from call to call. Clients of several regions may share one.
+	// If it is nil, the client makes its own.
 	Session *Session
-	// HTTPClient sends the requests; nil takes one with sensible limits. Its Timeout should be zero, for a large import
-	// takes as long as it takes.
+	// HTTPClient sends the requests; nil uses one with sensible limits. Its Timeout should be zero, because a large
+	// import can take any time.
 	HTTPClient *http.Client
-	// UserAgent is "shortline-client" where it is empty.
+	// UserAgent defaults to "shortline-client".
 	UserAgent string
-	// Timeout bounds each attempt of a call, and for an import the time without any progress. Zero is 15 s, which is
-	// longer than a server holds a write during a failover.
+	// Timeout bounds each attempt of a call. For an import, it bounds the time without progress. Zero means 15 s, which
+	// is longer than a server holds a write during a failover.
 	Timeout time.Duration
 	// Attempts bounds how often a call is sent. Zero is 4.
 	Attempts int
 	// MaxAnswerBytes bounds an answer after decompression. Zero is 8 MiB.
 	MaxAnswerBytes int64
-	// Log gets one line at Debug for each attempt that is repeated; nil gets none.
+	// Log gets one Debug line for each retry. It may be nil.
 	Log *slog.Logger
 }
 

@@ -42,7 +42,8 @@ func answer(w http.ResponseWriter, status int, body string) {
 
 func TestNearbySendsTheQueryAndReadsTheAnswer(t *testing.T) {
 	const body = `{"stores":[{"id":"a","name":"A","lat":1,"lng":2,"distance_m":12.5,"open":true,
-		"queue":{"length":4,"wait_s":180,"wait_high_s":300,"usual_length":6.2,"updated_at":"2026-11-23T09:00:00Z","age_s":3}},
+		"queue":{"length":4,"wait_s":180,"wait_high_s":300,"usual_length":6.2,` +
+		`"updated_at":"2026-11-23T09:00:00Z","age_s":3}},
 		{"id":"b","name":"B","lat":1,"lng":2,"distance_m":13,"open":null,"queue":null}],
 		"region":"local","as_of":"2026-11-23T09:00:03Z","lag_s":0.08,"next_cursor":"n"}`
 	var got *http.Request

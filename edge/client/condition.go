@@ -53,7 +53,7 @@ func (c Condition) addTo(h http.Header) {
 	}
 }
 
-// wroteNothing tells that a failed attempt surely had no effect. A node's 503 promises that; a proxy's does not.
+// wroteNothing reports whether a failed attempt surely had no effect. A node's 503 promises that; a proxy's does not.
 func wroteNothing(err error) bool {
 	if p, ok := errors.AsType[*Problem](err); ok {
 		return p.Status == http.StatusTooManyRequests || p.Status == http.StatusServiceUnavailable && p.Type != ""

@@ -14,7 +14,7 @@ import (
 	"github.com/shortline/shortline/replication/sqlite"
 )
 
-// monday is the time at which the clock of the examples' node stands.
+// monday is the fixed time of the example node's clock.
 var monday = time.Date(2026, 11, 23, 9, 0, 0, 0, time.UTC)
 
 func check(err error) {

@@ -12,7 +12,7 @@ type StatsAnswer struct {
 	Answer         `json:"-"`
 	ID             shortline.StoreID `json:"id"`
 	Timezone       string            `json:"timezone"`  // of the days and hours
-	From           time.Time         `json:"from"`      // reports count since then
+	From           time.Time         `json:"from"`      // the start of the period covered
 	ServiceS       float64           `json:"service_s"` // mean seconds to serve one person
 	ServiceLearned bool              `json:"service_learned"`
 	Busiest        []WeekHour        `json:"busiest"` // up to ten, the longest line first
@@ -32,7 +32,7 @@ type Usual struct {
 type WeekHour struct {
 	Day   string `json:"day"` // "Mo" to "Su"
 	Hour  int    `json:"hour"`
-	Weeks int    `json:"weeks"` // in how many weeks it had reports
+	Weeks int    `json:"weeks"` // the number of weeks with reports
 	Open  *bool  `json:"open"`  // nil: not known
 	Usual
 }
@@ -70,7 +70,7 @@ type ForecastHour struct {
 	WaitS      int       `json:"wait_s"`
 	WaitLowS   int       `json:"wait_low_s"`
 	WaitHighS  int       `json:"wait_high_s"`
-	SeenWeeks  int       `json:"seen_weeks"` // 0: the forecast rests on other hours
+	SeenWeeks  int       `json:"seen_weeks"` // 0: the forecast is based on other hours
 	Open       *bool     `json:"open"`       // nil: not known; a closed store has no line, whatever is expected
 }
 

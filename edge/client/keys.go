@@ -29,7 +29,7 @@ type KeySpec struct {
 	Name   string              `json:"name"`
 	Scopes []shortline.Scope   `json:"scopes"`
 	Stores []shortline.StoreID `json:"stores,omitempty"`
-	// ExpiresAt is when the key ends by itself; nil: never.
+	// ExpiresAt is when the key expires; nil means never.
 	ExpiresAt *time.Time `json:"expires_at,omitempty"`
 }
 
@@ -37,7 +37,7 @@ type KeySpec struct {
 type KeyAnswer struct {
 	Answer `json:"-"`
 	Key
-	// Secret is the key itself; only CreateKey has it, and nobody can show it again.
+	// Secret is the key itself. Only the call that creates the key returns it, and it cannot be shown again.
 	Secret string `json:"key,omitempty"`
 }
 
@@ -47,8 +47,8 @@ type KeysAnswer struct {
 	Keys   []Key `json:"keys"`
 }
 
-// CreateKey makes an API key. It is sent once, save where the server was not reached at all: after an UnreachableError
-// there may be a key that nobody knows, which Keys shows.
+// CreateKey creates an API key. It is retried only if the server was not reached at all. After an UnreachableError, a
+// key may exist whose secret nobody knows. Keys lists it.
 func (c *Client) CreateKey(ctx context.Context, spec KeySpec) (*KeyAnswer, error) {
 	body, err := json.Marshal(spec)
 	if err != nil {
@@ -58,21 +58,24 @@ func (c *Client) CreateKey(ctx context.Context, spec KeySpec) (*KeyAnswer, error
 		body: body, contentType: "application/json"})
 }
 
-// RotateKey makes a successor of a key, which ends after the overlap. Like CreateKey it is sent once. An unknown id is shortline.ErrNotFound.
+// RotateKey creates a successor for a key. The old key expires after the overlap. Like CreateKey, it is sent once. An
+// unknown id is shortline.ErrNotFound.
 func (c *Client) RotateKey(ctx context.Context, id shortline.KeyID, overlap time.Duration) (*KeyAnswer, error) {
-	return ask[KeyAnswer](ctx, c,
-		call{admin: true, method: http.MethodPost, path: "/admin/v1/keys/" + url.PathEscape(string(id)) + "/rotate",
-			body: fmt.Appendf(nil, `{"overlap_s":%d}`, int(overlap.Seconds())), contentType: "application/json"})
+	return ask[KeyAnswer](ctx, c, call{
+		admin: true, method: http.MethodPost, path: "/admin/v1/keys/" + url.PathEscape(string(id)) + "/rotate",
+		body: fmt.Appendf(nil, `{"overlap_s":%d}`, int(overlap.Seconds())), contentType: "application/json",
+	})
 }
 
-// Keys returns every key there is.
+// Keys returns all keys.
 func (c *Client) Keys(ctx context.Context) (*KeysAnswer, error) {
 	return ask[KeysAnswer](ctx, c, call{admin: true, method: http.MethodGet, path: "/admin/v1/keys", repeatable: true})
 }
 
-// RevokeKey ends a key for good. An unknown id is shortline.ErrNotFound.
+// RevokeKey revokes a key permanently. An unknown id is shortline.ErrNotFound.
 func (c *Client) RevokeKey(ctx context.Context, id shortline.KeyID) (*KeyAnswer, error) {
-	return ask[KeyAnswer](ctx, c,
-		call{admin: true, method: http.MethodDelete, path: "/admin/v1/keys/" + url.PathEscape(string(id)),
-			repeatable: true})
+	return ask[KeyAnswer](ctx, c, call{
+		admin: true, method: http.MethodDelete, path: "/admin/v1/keys/" + url.PathEscape(string(id)),
+		repeatable: true,
+	})
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/shortline/shortline"
 )
 
-// ListQuery asks for the stores there are, in pages. Zero fields are left out.
+// ListQuery asks for a list of stores, in pages. Zero fields are omitted.
 type ListQuery struct {
 	Brand string
 	Tags  []string // a store must have every one
@@ -19,7 +19,7 @@ type ListQuery struct {
 	ChangedSince time.Time
 	// Limit is how many stores a page has at most, up to 1,000.
 	Limit  int
-	Cursor string // of the page before, with the same filters
+	Cursor string // from the previous page, with the same filters
 	ReadOptions
 }
 
@@ -39,7 +39,7 @@ type ListAnswer struct {
 	Answer `json:"-"`
 	// Stores can be imported again. Store.Normalize takes out what was learned or derived.
 	Stores []shortline.Store `json:"stores"`
-	// Deleted are the stores that are gone; only with ListQuery.ChangedSince.
+	// Deleted lists deleted stores. It is set only with ListQuery.ChangedSince.
 	Deleted    []shortline.StoreID `json:"deleted"`
 	Region     string              `json:"region"`
 	AsOf       time.Time           `json:"as_of"`
@@ -53,7 +53,8 @@ func (c *Client) List(ctx context.Context, q ListQuery) (*ListAnswer, error) {
 	return ask[ListAnswer](ctx, c, q.get("/v1/stores", q.values()))
 }
 
-// ListAll yields the pages from q.Cursor to the last one. An error ends it; the cursor of the page before leads on from there.
+// ListAll yields the pages from q.Cursor to the last one. It stops at an error. To resume, use the previous page's
+// cursor.
 func (c *Client) ListAll(ctx context.Context, q ListQuery) iter.Seq2[*ListAnswer, error] {
 	return func(yield func(*ListAnswer, error) bool) {
 		for {
@@ -66,7 +67,7 @@ func (c *Client) ListAll(ctx context.Context, q ListQuery) iter.Seq2[*ListAnswer
 	}
 }
 
-// Stores yields every store of the list, 1,000 at a time where q.Limit does not say otherwise. An error ends it.
+// Stores yields every store of the list. It fetches 1,000 at a time unless q.Limit is set, and stops at an error.
 func (c *Client) Stores(ctx context.Context, q ListQuery) iter.Seq2[shortline.Store, error] {
 	if q.Limit == 0 {
 		q.Limit = 1000

@@ -14,43 +14,43 @@ import (
 	"github.com/shortline/shortline"
 )
 
-// LiveConfig says what a Live follows: stores by id, the nearest of a place, or both.
+// LiveConfig says what a Live follows: stores by id, the stores nearest to a place, or both.
 type LiveConfig struct {
 	Stores []shortline.StoreID
 	Area   *LiveArea
-	// On gets every event, one at a time. While it works nothing more is read, so that afterwards the newest values come and
-	// not all in between. An error that it returns ends the Live.
+	// On receives every event, one at a time. Nothing is read while it runs, so a slow On gets the newest values and
+	// skips those in between. If it returns an error, the Live ends.
 	On func(LiveEvent) error
-	// Stay keeps to the one server of the client, instead of going on to the regions of GET /v1/route.
+	// Stay uses only the client's own server, and never moves to the regions of GET /v1/route.
 	Stay bool
 }
 
-// LiveArea is a place whose nearest stores are followed, whichever they are at the moment. Zero leaves a bound to the server.
+// LiveArea follows the stores that are currently nearest to a place. A zero bound uses the server's default.
 type LiveArea struct {
 	Lat, Lng float64
 	Radius   string
 	Limit    int
 }
 
-// LiveKind tells events apart.
+// LiveKind is the type of an event.
 type LiveKind uint8
 
 // The kinds of LiveEvent.
 const (
-	LiveSnapshot LiveKind = iota + 1 // how stores are: when a subscription begins, after each reconnection, and for an area whenever it has other stores
-	LiveChanged                      // one store's line changed: by a report, because time has passed, or because the store opened or closed
-	LiveRemoved                      // a store is gone
-	LiveLost                         // the connection is lost; another one is being tried
+	LiveSnapshot LiveKind = iota + 1 // current state: at the start, on reconnection, and when an area's set changes
+	LiveChanged                      // a line changed: by a report, with time, or as the store opened or closed
+	LiveRemoved                      // a store was deleted
+	LiveLost                         // the connection was lost, and the Live is reconnecting
 )
 
-// LiveEvent is what a Live tells.
+// LiveEvent is an event that a Live delivers.
 type LiveEvent struct {
 	Kind   LiveKind
 	Server string // the base URL that it came from
-	Region string // that answered; of a snapshot
+	Region string // LiveSnapshot: the region that answered
 
-	Stores  []LiveStore         // of a snapshot; of an area nearest first, and all that it has
-	Missing []shortline.StoreID // of a snapshot: followed, but there is no such store
+	Stores  []LiveStore         // LiveSnapshot; for an area, all its stores, nearest first
+	Missing []shortline.StoreID // LiveSnapshot: followed ids that do not exist
 	Area    bool                // whether it is a snapshot of the area
 
 	Queue   Queue             // LiveChanged; see its Reported and Known
@@ -60,31 +60,34 @@ type LiveEvent struct {
 	Err error // LiveLost
 }
 
-// LiveStore is one store of a snapshot. Its place is known for those of an area.
+// LiveStore is one store of a snapshot. Only the stores of an area have a location.
 type LiveStore struct {
 	Queue
 	Lat, Lng  float64
 	DistanceM float64
 	Opening
-	Name string // empty if the server does not tell
+	Name string // empty if the server does not send it
 }
 
-// Opening tells whether a store is open. Times are on its own clock.
+// Opening says whether a store is open. Times are in the store's zone.
 type Opening struct {
 	Open     *bool      `json:"open"`      // nil: not known
-	OpensAt  *time.Time `json:"opens_at"`  // nil while it is open, and where it is not known
-	ClosesAt *time.Time `json:"closes_at"` // nil while it is closed, and where it is not known
+	OpensAt  *time.Time `json:"opens_at"`  // nil if open or unknown
+	ClosesAt *time.Time `json:"closes_at"` // nil if closed or unknown
 }
 
-// Live follows queues over one WebSocket at a time, and moves to the next region when the one it uses goes away. There is
-// no gap in what it tells: each connection begins with how everything is now, and when a server asks to go elsewhere the next
-// connection is there before this one is given up. Nor does it go back: of a queue whose value is older than one already told, as
-// UpdatedAt says, the one told stands for up to 10 s after a move; after that what the server says counts.
+// Live follows queues over one WebSocket at a time. It moves to the next region if its region goes away.
+//
+// Its events have no gaps. Each connection begins with a snapshot. When a server asks it to move, it opens the next
+// connection before it closes the current one.
+//
+// Its events do not go back in time. For up to 10 s after a move, it holds back a value whose UpdatedAt is older than
+// one it has delivered. After that, the server's value wins.
 type Live struct {
 	client *Client
 	cfg    LiveConfig
 	backoff
-	token atomic.Pointer[string] // of the newest snapshot: a region that is behind is asked to catch up with it
+	token atomic.Pointer[string] // from the newest snapshot; a lagging region is asked to catch up to it
 }
 
 func (l *Live) subscribedToken() string {
@@ -121,9 +124,9 @@ func (b backoff) after(failures int) time.Duration {
 	return d/2 + jitter(d/2)
 }
 
-// Run follows until ctx ends, which is no error, or until it is told for good that it must not: a *Problem such as that of a
-// key. Losing a connection is no error, and neither is having none at first.
-// A server that sends Retry-After is left alone for that long.
+// Run follows the queues until ctx ends, and then returns nil. It returns early on a permanent refusal, such as a
+// *Problem about the key. A lost connection is not an error, and neither is a failed first attempt. Run respects each
+// server's Retry-After.
 func (l *Live) Run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	var sessions sync.WaitGroup
@@ -166,22 +169,22 @@ func (l *Live) Run(ctx context.Context) error {
 type liveRun struct {
 	*Live
 	known   []string // servers in the order in which to try them
-	bad     []string // those that failed since a connection was there, the last one last
+	bad     []string // servers that failed since the last connection, oldest failure first
 	current *session // nil: none
-	next    *session // being opened, to take its place; nil: none
+	next    *session // being opened to replace current; nil: none
 	retry   *time.Timer
 	told    told
-	settled *time.Timer // after a move: what was held back counts now
+	settled *time.Timer // fires after a move, to release held-back values
 
 	failures  int                  // in a row
 	notBefore map[string]time.Time // when the Retry-After of a server ends
 	connected bool                 // there has been a snapshot
 }
 
-// take goes on after what a session told.
+// take handles a message from a session.
 func (r *liveRun) take(h heard) error {
 	switch {
-	case h.from != r.current && h.from != r.next: // it was given up
+	case h.from != r.current && h.from != r.next: // an abandoned session
 		return nil
 	case h.err != nil:
 		return r.lost(h)
@@ -215,7 +218,7 @@ func (r *liveRun) take(h heard) error {
 	return nil
 }
 
-// release tells what was held back: nothing newer has come.
+// release delivers the held-back values that nothing newer has replaced.
 func (r *liveRun) release() error {
 	for _, l := range r.told.release() {
 		e := LiveEvent{Kind: LiveChanged, ID: l.ID, Queue: l.Queue, Opening: l.Opening}
@@ -229,7 +232,8 @@ func (r *liveRun) release() error {
 	return nil
 }
 
-// lost goes on after a session ended. The caller is told when it has no connection any more, and of the first attempt.
+// lost handles the end of a session. The caller is notified when no connection is left, and when the first attempt
+// fails.
 func (r *liveRun) lost(h heard) error {
 	had := h.from == r.current
 	if r.isFinal(h.err) && (had || r.current == nil) {
@@ -238,7 +242,7 @@ func (r *liveRun) lost(h heard) error {
 	first := had || r.current == nil && len(r.bad) == 0
 	if had {
 		r.current = nil
-		r.settled.Stop() // the next node says what counts
+		r.settled.Stop() // the next node's values will decide
 	} else {
 		r.next = nil
 	}
@@ -259,7 +263,7 @@ func (r *liveRun) lost(h heard) error {
 	return nil
 }
 
-// isFinal tells errors that another attempt will not mend.
+// isFinal reports whether a retry cannot fix err.
 func (r *liveRun) isFinal(err error) bool {
 	var p *Problem
 	if !errors.As(err, &p) {
@@ -268,7 +272,7 @@ func (r *liveRun) isFinal(err error) bool {
 	switch p.Status {
 	case http.StatusTooManyRequests, http.StatusRequestTimeout:
 		return false
-	case http.StatusNotFound: // some proxies answer so while they have no node
+	case http.StatusNotFound: // some proxies send this while they have no node
 		return !r.connected
 	}
 	return p.Status >= 400 && p.Status < 500

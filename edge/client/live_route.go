@@ -13,8 +13,8 @@ import (
 	"time"
 )
 
-// target returns the server to try next, and how long its Retry-After still lasts. Of the servers that may be asked
-// now, it is the first that has not failed, or else the one that failed longest ago.
+// target returns the server to try next, and how long its Retry-After still lasts. Among the servers that may be asked
+// now, it picks the first that has not failed, or else the one that failed longest ago.
 func (r *liveRun) target(ctx context.Context) (string, time.Duration) {
 	now := time.Now()
 	maps.DeleteFunc(r.notBefore, func(_ string, at time.Time) bool { return !at.After(now) })
@@ -30,7 +30,7 @@ func (r *liveRun) target(ctx context.Context) (string, time.Duration) {
 	return server, max(0, r.notBefore[server].Sub(now))
 }
 
-// learnRoute asks for the regions after a server has failed. If nobody tells, the known servers stay.
+// learnRoute asks for the regions after a server has failed. If no server answers, it keeps the known ones.
 func (r *liveRun) learnRoute(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
 	defer cancel()
@@ -49,7 +49,7 @@ func (r *liveRun) learnRoute(ctx context.Context) {
 	}
 }
 
-// route asks one server for the regions' base URLs; none where it does not tell.
+// route asks one server for the regions' base URLs. It returns none on failure.
 func (c *Client) route(ctx context.Context, base, path string) []string {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, base+path, nil)
 	if err != nil {
@@ -72,15 +72,15 @@ func (c *Client) route(ctx context.Context, base, path string) []string {
 	return baseURLs(answer.Regions, c.server)
 }
 
-// liveRegion is a region as a route or a reconnect message has it.
+// liveRegion is a region in a route or a reconnect message.
 type liveRegion struct {
 	Name string `json:"name"`
 	URL  string `json:"url"`
 }
 
-// baseURLs are the URLs of the regions that are of use to a client of the named server. Unless there is none, the named
-// server is among them. A node may not know that it is behind a proxy. Then it tells its loopback address, which is left
-// out, or the proxy's bare host, which stands for the named server.
+// baseURLs returns the regions' URLs that a client of the named server can use. A non-empty result includes the named
+// server. A node may not know that it is behind a proxy. Then it advertises either its loopback address, which is
+// dropped, or the proxy's bare host, which is read as the named server.
 func baseURLs(regions []liveRegion, named string) []string {
 	home, err := url.Parse(named)
 	if err != nil {

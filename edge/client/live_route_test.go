@@ -11,7 +11,7 @@ func TestNamedServerStays(t *testing.T) {
 		{named, "https://eu.test/ https://us.test/q", "https://eu.test https://us.test/q " + named},
 		{named, named + " https://shop.test/eu", named + " https://shop.test/eu"},
 		{named, "http://shop.test", named},
-		{named, "http://127.0.0.1:8080 http://localhost http://[::1]:1 nonsense", ""}, // what is known stays
+		{named, "http://127.0.0.1:8080 http://localhost http://[::1]:1 nonsense", ""}, // the known servers are kept
 		{"http://localhost:1", "http://127.0.0.1:2", "http://127.0.0.1:2 http://localhost:1"},
 	} {
 		var regions []liveRegion

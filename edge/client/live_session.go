@@ -23,8 +23,8 @@ import (
 )
 
 const (
-	liveIdle     = 20 * time.Second // without a message the client asks for a sign of life
-	liveDead     = 45 * time.Second // without a message the connection is taken for dead
+	liveIdle     = 20 * time.Second // after this much silence, the client sends a ping
+	liveDead     = 45 * time.Second // after this much silence, the connection counts as dead
 	liveAtOnce   = 200              // stores named in one message
 	maxLiveBytes = 1 << 20          // of one message from a server
 )
@@ -34,13 +34,13 @@ type session struct {
 	live   *Live
 	server string
 	cancel atomic.Pointer[context.CancelFunc]
-	seen   atomic.Int64 // when something came last
+	seen   atomic.Int64 // when data last arrived
 
 	mu   sync.Mutex
-	conn net.Conn // nil before and after; writes are made under mu
+	conn net.Conn // nil while not connected; mu guards writes
 }
 
-// heard is what a session tells: an event, a reconnect message, or how it ended, after which nothing comes.
+// heard is a message from a session: an event, a reconnect message, or the session's end. Nothing follows the end.
 type heard struct {
 	from      *session
 	event     LiveEvent
@@ -56,14 +56,14 @@ type liveReconnect struct {
 
 func newSession(l *Live, server string) *session { return &session{live: l, server: server} }
 
-// giveUp ends the session; nothing more of it is heard.
+// giveUp ends the session. It delivers no more messages.
 func (s *session) giveUp() {
 	if cancel := s.cancel.Load(); cancel != nil {
 		(*cancel)()
 	}
 }
 
-// run connects, subscribes and passes on what comes, until the connection or ctx ends.
+// run connects, subscribes and forwards messages, until the connection or ctx ends.
 func (s *session) run(ctx context.Context, to chan<- heard) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -120,7 +120,7 @@ func (s *session) talk(ctx context.Context, tell func(heard) bool) error {
 	}
 }
 
-// watch asks for signs of life, and ends the connection when there are none, or when ctx ends.
+// watch sends pings. It closes the connection if it stays silent, or when ctx ends.
 func (s *session) watch(ctx context.Context, done <-chan struct{}) {
 	ticker := time.NewTicker(5 * time.Second)
 	defer ticker.Stop()
@@ -267,7 +267,7 @@ func (s *session) next(r *bufio.Reader) ([]byte, error) {
 	}
 }
 
-// wireQueue is a line as live messages have it.
+// wireQueue is a line in the format of live messages.
 type wireQueue struct {
 	Queue // null leaves its members at zero
 	Opening
@@ -281,8 +281,7 @@ func (w *wireQueue) line(now time.Time) (Queue, Opening) {
 	return q, w.Opening
 }
 
-// understand reads a message; what it does not know stands for nothing. An error message about what was subscribed ends the
-// session.
+// understand decodes a message, and ignores unknown ones. An error message about the subscription ends the session.
 func (s *session) understand(message []byte) (heard, error) {
 	var m struct {
 		Event string `json:"event"`

@@ -8,26 +8,27 @@ import (
 	"github.com/shortline/shortline"
 )
 
-// holdBack is how long after a move an older value than the one told is kept back. A node that is behind catches up in less. Where
-// it does not, the newer value was lost in a failover, or was dated by a clock that was fast: then what the node says counts.
+// holdBack is how long after a move a value is held back if it is older than the delivered one. A lagging node catches
+// up sooner. If it does not, the newer value was lost in a failover or dated by a fast clock, and the node's value
+// wins.
 const holdBack = 10 * time.Second
 
-// liveLine is what is told of a store.
+// liveLine is the state that is delivered for a store.
 type liveLine struct {
 	Queue
 	Opening
 }
 
-// told is what a Live has told of each store, so that it does not go back when it moves to a node that is behind. On one
-// connection nothing goes back, so nothing is held against it there.
+// told records what a Live has delivered for each store, so that it does not go back in time after a move to a lagging
+// node. A single connection never goes back, so values are compared only after a move.
 type told struct {
-	queues map[shortline.StoreID]liveLine // what was told last
-	held   map[shortline.StoreID]liveLine // older, came since the move
+	queues map[shortline.StoreID]liveLine // the last values delivered
+	held   map[shortline.StoreID]liveLine // older values received since the move
 	behind map[shortline.StoreID]bool     // the new node has not caught up on these yet
 	until  time.Time                      // the end of holding back
 }
 
-// moved begins to hold back.
+// moved starts the hold-back period.
 func (t *told) moved(now time.Time) {
 	t.held, t.until = map[shortline.StoreID]liveLine{}, now.Add(holdBack)
 	t.behind = make(map[shortline.StoreID]bool, len(t.queues))
@@ -36,7 +37,7 @@ func (t *told) moved(now time.Time) {
 	}
 }
 
-// newest returns the newer one of what came and what was told, and whether that is what came.
+// newest returns the newer of q and the last delivered value, and whether that is q.
 func (t *told) newest(q liveLine, now time.Time) (liveLine, bool) {
 	if before, ok := t.queues[q.ID]; ok && t.behind[q.ID] && now.Before(t.until) &&
 		q.UpdatedAt.Before(before.UpdatedAt) {
@@ -50,7 +51,7 @@ func (t *told) newest(q liveLine, now time.Time) (liveLine, bool) {
 	return q, true
 }
 
-// pass returns the event as it is to be told; false: not at all.
+// pass returns the event to deliver, or false to drop it.
 func (t *told) pass(e LiveEvent, named []shortline.StoreID, now time.Time) (LiveEvent, bool) {
 	if t.queues == nil {
 		t.queues = map[shortline.StoreID]liveLine{}
@@ -58,11 +59,10 @@ func (t *told) pass(e LiveEvent, named []shortline.StoreID, now time.Time) (Live
 	fresh := true
 	switch e.Kind {
 	case LiveSnapshot:
-		if e.Area { // what is not in it any more is not followed any more
+		if e.Area { // stores that left the area are no longer followed
 			maps.DeleteFunc(t.queues, func(id shortline.StoreID, _ liveLine) bool {
-				return !slices.Contains(named, id) && !slices.ContainsFunc(e.Stores, func(s LiveStore) bool {
-					return s.ID == id
-				})
+				return !slices.Contains(named, id) &&
+					!slices.ContainsFunc(e.Stores, func(s LiveStore) bool { return s.ID == id })
 			})
 		}
 		for i := range e.Stores {
@@ -81,7 +81,7 @@ func (t *told) pass(e LiveEvent, named []shortline.StoreID, now time.Time) (Live
 	return e, fresh
 }
 
-// release returns what was held back and is to be told now.
+// release returns the held-back values, which must be delivered now.
 func (t *told) release() []liveLine {
 	var all []liveLine
 	for id, q := range t.held {

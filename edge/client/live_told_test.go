@@ -10,8 +10,8 @@ import (
 	"github.com/shortline/shortline"
 )
 
-// TestLiveDoesNotGoBack moves a Live to a node that is behind: what it has told stands until the node has newer values, or until it is
-// clear that there are none, as after a failover that lost some.
+// TestLiveDoesNotGoBack moves a Live to a lagging node. Delivered values stay until the node has newer ones, or until
+// it is clear that none will come, as after a failover that lost writes.
 func TestLiveDoesNotGoBack(t *testing.T) {
 	var told []string
 	r := liveRun{Live: &Live{cfg: LiveConfig{Stores: []shortline.StoreID{"a", "b", "c", "d"}}},
@@ -84,7 +84,7 @@ func TestLiveDoesNotGoBack(t *testing.T) {
 	want("on one connection nothing is held back", "c:8")
 }
 
-// TestLiveForgetsWhatLeftTheArea: what is not followed any more is not kept.
+// TestLiveForgetsWhatLeftTheArea checks that a Live keeps no state for stores that it no longer follows.
 func TestLiveForgetsWhatLeftTheArea(t *testing.T) {
 	var g told
 	now := time.Now()

@@ -27,7 +27,7 @@ type MapAnswer struct {
 	Lng      []float64           `json:"lng"`
 	WaitS    []*int              `json:"wait_s"` // nil: closed, or not known
 	// Servers of older releases leave these columns out.
-	Usual []bool  `json:"usual"` // the wait rests only on what is usual at this hour
+	Usual []bool  `json:"usual"` // the wait is based only on what is usual at this hour
 	Open  []*bool `json:"open"`  // nil: not known
 }
 

@@ -21,14 +21,14 @@ type NearbyQuery struct {
 	MaxWait  *time.Duration // whole seconds; nil: any
 	Tags     []string       // a store must have every one
 	Brand    string
-	Cursor   string // of the answer before
+	Cursor   string // from the previous response
 	ReadOptions
 
 	NotClosed bool      // leaves out the stores that are known to be closed
 	At        time.Time // a time within two weeks; each store then has Expected
 	Speed     float64   // metres a second, for the Sort "fastest"
-	// Fields names the members that each store is to have, as the API does: "id", "queue". The others stay zero.
-	// "brand", "tags", "hours" and "phone" come only if they are named.
+	// Fields selects each store's fields by their API names: "id", "queue". The others stay zero. "brand", "tags",
+	// "hours" and "phone" are sent only if they are named.
 	Fields []string
 }
 
@@ -74,11 +74,11 @@ type NearbyStore struct {
 	DistanceM float64            `json:"distance_m"`
 	Address   *shortline.Address `json:"address,omitempty"`
 	Open      *bool              `json:"open"`      // nil: not known
-	OpensAt   *time.Time         `json:"opens_at"`  // on the store's clock; nil while it is open, and where it is not known
-	ClosesAt  *time.Time         `json:"closes_at"` // on the store's clock; nil while it is closed, and where it is not known
-	Queue     *NearbyQueue       `json:"queue"`     // nil: nothing can be said of the line now, which is not the same as empty; the store may be closed
+	OpensAt   *time.Time         `json:"opens_at"`  // in the store's zone; nil if open or unknown
+	ClosesAt  *time.Time         `json:"closes_at"` // in the store's zone; nil if closed or unknown
+	Queue     *NearbyQueue       `json:"queue"`     // nil: unknown or closed, which is not the same as empty
 
-	LastReport *LastReport `json:"last_report,omitempty"` // beside a Queue that is nil; nil: there is none
+	LastReport *LastReport `json:"last_report,omitempty"` // only if Queue is nil; nil: no report
 	Expected   *Expected   `json:"expected,omitempty"`    // at NearbyQuery.At; nil: closed then, or not known
 
 	// These and Brand come only if NearbyQuery.Fields names them.
@@ -124,7 +124,7 @@ type Expected struct {
 	ClosesFirst bool    `json:"closes_first,omitempty"`
 }
 
-// NearbyQueue is the line of a NearbyStore: the last report, and what to expect now. All of it is known.
+// NearbyQueue is the line of a NearbyStore: the last report, and what to expect now. Both are always known.
 type NearbyQueue struct {
 	Length      int       `json:"length"` // people waiting at UpdatedAt
 	WaitS       int       `json:"wait_s"`
@@ -139,7 +139,7 @@ type NearbyQueue struct {
 	ReportedWaitS int   `json:"reported_wait_s,omitempty"`
 }
 
-// LastReport is what was last reported of a line of which nothing can be said now.
+// LastReport is the last report of a line that has no current estimate.
 type LastReport struct {
 	Length        int       `json:"length"`
 	UpdatedAt     time.Time `json:"updated_at"`

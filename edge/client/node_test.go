@@ -13,7 +13,7 @@ import (
 	"github.com/shortline/shortline/edge/client"
 )
 
-// An answer that is encoded again is what the node sent, so no field is missing or misnamed.
+// Encoding a response again gives what the node sent, so no field is missing or misnamed.
 func TestAnswersKeepEveryMember(t *testing.T) {
 	c, stop := exampleClient()
 	defer stop()
@@ -58,7 +58,7 @@ func TestConditions(t *testing.T) {
 	check(c.DeleteStoreIf(ctx, "new", client.Condition{Match: second.ETag}))
 }
 
-// losesFirstAnswer passes every request on.
+// losesFirstAnswer forwards every request, but drops the first response.
 type losesFirstAnswer struct{ lost bool }
 
 func (l *losesFirstAnswer) RoundTrip(r *http.Request) (*http.Response, error) {

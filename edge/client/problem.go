@@ -18,22 +18,22 @@ import (
 	"github.com/shortline/shortline"
 )
 
-// Problem is an answer that says no: application/problem+json of RFC 9457, or whatever else came with a status of 400
-// or more, for example from a proxy.
+// Problem is an error response: application/problem+json (RFC 9457), or any other response with a status of 400 or
+// more, for example from a proxy.
 type Problem struct {
 	Type   string                 `json:"type,omitempty"`
 	Title  string                 `json:"title"`
 	Status int                    `json:"status"`
 	Detail string                 `json:"detail,omitempty"`
 	Errors []shortline.FieldError `json:"errors,omitempty"` // what is wrong with which field
-	Rule   string                 `json:"rule,omitempty"`   // the rule that refuses an operator's verb
+	Rule   string                 `json:"rule,omitempty"`   // the rule that refused an operator's command
 
 	RequestID  string        `json:"-"` // for the server's log
-	Region     string        `json:"-"` // who answered
-	RetryAfter time.Duration `json:"-"` // how long the server asks to wait; 0 where it does not say
+	Region     string        `json:"-"` // the region that answered
+	RetryAfter time.Duration `json:"-"` // how long the server asks to wait; 0 if it does not say
 }
 
-// Error tells the problem in one line, field errors included, fit for a terminal.
+// Error describes the problem and its field errors in one line that is safe for a terminal.
 func (p *Problem) Error() string {
 	what := p.Detail
 	if what == "" {
@@ -68,32 +68,32 @@ func (p *Problem) Is(target error) bool {
 		target == ErrConditionFailed && p.Status == http.StatusPreconditionFailed
 }
 
-// OutcomeUnknown tells that the write may have happened or not; sending it again with the same Idempotency-Key is safe.
+// OutcomeUnknown reports that the write may or may not have happened. A retry with the same Idempotency-Key is safe.
 func (p *Problem) OutcomeUnknown() bool { return strings.HasSuffix(p.Type, "/outcome-unknown") }
 
-// TokenLost tells that a failover lost what the session had seen. The client has then started the session anew.
+// TokenLost reports that a failover lost data that the session had seen. The client has then reset the session.
 func (p *Problem) TokenLost() bool { return strings.HasSuffix(p.Type, "/token-lost") }
 
-// UnreachableError says that no whole answer came: the connection was refused or broke, or the time ran out.
+// UnreachableError means that no complete response arrived: the connection was refused, broke or timed out.
 type UnreachableError struct {
 	Server string // the base URL
 	Err    error
 }
 
-// Error tells it in one line.
+// Error describes the failure in one line.
 func (e *UnreachableError) Error() string {
 	return oneLine(fmt.Sprintf("cannot reach %s: %s", e.Server, plainCause(e.Err)))
 }
 
 func (e *UnreachableError) Unwrap() error { return e.Err }
 
-// neverSent tells that the request cannot have reached the server.
+// neverSent reports whether the request cannot have reached the server.
 func (e *UnreachableError) neverSent() bool {
 	var op *net.OpError
 	return errors.As(e.Err, &op) && op.Op == "dial"
 }
 
-// plainCause says without Go's layers why a connection failed.
+// plainCause says why a connection failed, without Go's nested error prefixes.
 func plainCause(err error) string {
 	var dns *net.DNSError
 	var errno syscall.Errno
@@ -117,7 +117,7 @@ func isTimeout(err error) bool {
 	return errors.As(err, &t) && t.Timeout()
 }
 
-// newProblem makes a Problem of an answer with a status of 400 or more.
+// newProblem builds a Problem from a response with a status of 400 or more.
 func newProblem(resp *http.Response, body []byte, now time.Time) *Problem {
 	p := &Problem{}
 	kind, _, _ := mime.ParseMediaType(resp.Header.Get("Content-Type"))
@@ -138,7 +138,7 @@ func newProblem(resp *http.Response, body []byte, now time.Time) *Problem {
 	return p
 }
 
-// retryAfter reads both forms of the header, seconds and a date; 0 where it is neither.
+// retryAfter parses the header as seconds or as a date. It returns 0 if it is neither.
 func retryAfter(v string, now time.Time) time.Duration {
 	if s, err := strconv.Atoi(v); err == nil && s > 0 {
 		return time.Duration(min(s, 86400)) * time.Second
@@ -149,7 +149,7 @@ func retryAfter(v string, now time.Time) time.Duration {
 	return 0
 }
 
-// oneLine keeps what a server says from moving the cursor of a terminal or from looking like a second message.
+// oneLine sanitizes a server's text, so that it cannot move a terminal's cursor or look like a second message.
 func oneLine(s string) string {
 	s = strings.Map(func(r rune) rune {
 		if unicode.IsControl(r) || r == '\u2028' || r == '\u2029' {

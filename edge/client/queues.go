@@ -14,36 +14,41 @@ import (
 
 // Queue is the line of a store: the last report, and what to expect now.
 type Queue struct {
-	ID        shortline.StoreID `json:"id"`
-	Length    int               `json:"length"`      // people waiting at UpdatedAt; 0 also where the queue is not Reported
-	WaitS     int               `json:"wait_s"`      // expected seconds until somebody who joins now is served; 0 also where it is not Known
-	WaitHighS int               `json:"wait_high_s"` // nine of ten waits are shorter
-	UpdatedAt time.Time         `json:"updated_at"`
-	AgeS      float64           `json:"age_s"`
+	ID     shortline.StoreID `json:"id"`
+	Length int               `json:"length"` // people waiting at UpdatedAt; 0 if not Reported
+	// WaitS is the expected seconds until a person who joins now is served. It is 0 if the wait is not Known.
+	WaitS     int       `json:"wait_s"`
+	WaitHighS int       `json:"wait_high_s"` // nine of ten waits are shorter
+	UpdatedAt time.Time `json:"updated_at"`
+	AgeS      float64   `json:"age_s"`
 
-	WaitLowS      int       `json:"wait_low_s"` // one of ten waits is shorter
-	Basis         Basis     `json:"basis"`
-	ClosesFirst   bool      `json:"closes_first,omitempty"`    // the store closes before somebody who joins now would be served
-	ReportedWaitS int       `json:"reported_wait_s,omitempty"` // where a wait was reported and not a length, which is then worked out from it
-	ClosedUntil   time.Time `json:"closed_until,omitzero"`     // the store has said that it takes nobody until then; zero: it has not
+	WaitLowS int   `json:"wait_low_s"` // one of ten waits is shorter
+	Basis    Basis `json:"basis"`
+	// ClosesFirst is true if the store closes before a person who joins now would be served.
+	ClosesFirst bool `json:"closes_first,omitempty"`
+	// ReportedWaitS is set if the store reported a wait. Length is then derived from it.
+	ReportedWaitS int `json:"reported_wait_s,omitempty"`
+	// ClosedUntil is set if the store reported that it takes nobody until then.
+	ClosedUntil time.Time `json:"closed_until,omitzero"`
 }
 
-// Reported tells whether there is a report of the queue, however old; without, the length means nothing.
+// Reported reports whether the queue has a report, of any age. If not, the length is meaningless.
 func (q *Queue) Reported() bool { return !q.UpdatedAt.IsZero() }
 
-// Known tells whether there is a wait to expect now. Without, the waits mean nothing: the store is closed, or nobody can tell.
+// Known reports whether there is an expected wait now. If not, the waits are meaningless: the store is closed, or there
+// is no estimate.
 func (q *Queue) Known() bool {
 	return q.Basis != BasisNothing && (q.Basis != "" || q.Reported())
 }
 
-// Basis is what an expected wait rests on. Servers of older releases do not say it; then it is empty.
+// Basis says what an expected wait is based on. It is empty from servers of older releases.
 type Basis string
 
-// What a wait can rest on.
+// The values of Basis.
 const (
 	BasisReport         Basis = "report"           // the last report
-	BasisReportAndUsual Basis = "report_and_usual" // what is left of an old one, and what is usual at this hour
-	BasisUsual          Basis = "usual"            // that alone
+	BasisReportAndUsual Basis = "report_and_usual" // an old report, blended with what is usual at this hour
+	BasisUsual          Basis = "usual"            // only what is usual at this hour
 	BasisNothing        Basis = "nothing"          // there is no wait to expect; null in the API
 )
 
@@ -64,18 +69,18 @@ func (b *Basis) UnmarshalJSON(text []byte) error {
 	return json.Unmarshal(text, (*string)(b))
 }
 
-// QueueAnswer is the queue as it is.
+// QueueAnswer is the current queue.
 type QueueAnswer struct {
 	Answer `json:"-"`
 	Queue
 }
 
-// QueueResult is the queue after an update, and how the update fared.
+// QueueResult is the queue after an update, and the update's outcome.
 type QueueResult struct {
 	Queue
 	Applied bool   `json:"applied"`
 	Reason  string `json:"reason,omitempty"` // why it was not applied
-	Clamped bool   `json:"clamped"`          // the length was brought back into 0 to shortline.MaxQueueLength
+	Clamped bool   `json:"clamped"`          // the length was limited to between 0 and shortline.MaxQueueLength
 }
 
 // SetQueueAnswer is the answer to SetQueue.
@@ -96,10 +101,10 @@ type QueuesResult struct {
 	Error *Problem `json:"error,omitempty"`
 }
 
-// WriteOptions says how to write; the zero value is right for most.
+// WriteOptions says how to write. The zero value suits most callers.
 type WriteOptions struct {
-	// IdempotencyKey makes the same write of another call, or of another run of the program, count once; the server keeps
-	// it for at least 24 hours. Empty takes a new one for each call, so that the call's own repetitions count once.
+	// IdempotencyKey makes a write count once, even across calls or runs of the program. The server keeps it for at
+	// least 24 hours. If it is empty, each call gets a new key, which covers the call's own retries.
 	IdempotencyKey string
 }
 
@@ -119,8 +124,9 @@ func (c *Client) Queue(ctx context.Context, id shortline.StoreID, o ReadOptions)
 	return ask[QueueAnswer](ctx, c, o.get(path, nil))
 }
 
-// SetQueue reports what a store says of its line: see shortline.QueueUpdate. An invalid update is a *shortline.InvalidError and
-// is not sent. An error whose OutcomeUnknown is true may be sent again with the same key.
+// SetQueue sends a store's report of its line (see shortline.QueueUpdate). An invalid update gives a
+// *shortline.InvalidError and is not sent. If the error's OutcomeUnknown is true, the update may be retried with the
+// same key.
 func (c *Client) SetQueue(ctx context.Context, u shortline.QueueUpdate, o WriteOptions) (*SetQueueAnswer, error) {
 	if err := u.Validate(); err != nil {
 		return nil, err
@@ -128,8 +134,8 @@ func (c *Client) SetQueue(ctx context.Context, u shortline.QueueUpdate, o WriteO
 	return c.setQueue(ctx, newWireUpdate(u), o)
 }
 
-// CloseToday reports that the store takes nobody for the rest of its day, whatever its hours say. For another time use the ClosedUntil of SetQueue; one that
-// has passed opens the store again.
+// CloseToday reports that the store takes nobody for the rest of its day, regardless of its hours. For another end
+// time, call SetQueue with ClosedUntil. A time in the past reopens the store.
 func (c *Client) CloseToday(ctx context.Context, id shortline.StoreID, o WriteOptions) (*SetQueueAnswer, error) {
 	return c.setQueue(ctx, wireUpdate{ID: id, ClosedUntil: "today"}, o)
 }
@@ -145,13 +151,14 @@ func (c *Client) setQueue(ctx context.Context, w wireUpdate, o WriteOptions) (*S
 	if err != nil {
 		return nil, fmt.Errorf("queue of %s: %w", id, err)
 	}
-	return ask[SetQueueAnswer](ctx, c,
-		call{method: http.MethodPost, path: path, body: body, contentType: "application/json",
-			idempotency: o.key(), repeatable: true})
+	return ask[SetQueueAnswer](ctx, c, call{
+		method: http.MethodPost, path: path, body: body, contentType: "application/json",
+		idempotency: o.key(), repeatable: true,
+	})
 }
 
-// SetQueues reports many queues in one request, applied in order. One that fails does not stop the others: look at the
-// Error of each result. Updates are checked by the server alone.
+// SetQueues sends many updates in one request. They are applied in order. A failed update does not stop the others, so
+// check each result's Error. Only the server validates the updates.
 func (c *Client) SetQueues(
 	ctx context.Context, updates []shortline.QueueUpdate, o WriteOptions,
 ) (*SetQueuesAnswer, error) {
@@ -166,17 +173,18 @@ func (c *Client) SetQueues(
 	if err != nil {
 		return nil, fmt.Errorf("%d queue updates: %w", len(updates), err)
 	}
-	out, err := ask[SetQueuesAnswer](ctx, c,
-		call{method: http.MethodPost, path: "/v1/queues", body: body, contentType: "application/json",
-			idempotency: o.key(), repeatable: true})
+	out, err := ask[SetQueuesAnswer](ctx, c, call{
+		method: http.MethodPost, path: "/v1/queues", body: body, contentType: "application/json",
+		idempotency: o.key(), repeatable: true,
+	})
 	if err == nil && len(out.Results) != len(updates) {
 		return nil, fmt.Errorf("the server answered %d results to %d queue updates", len(out.Results), len(updates))
 	}
 	return out, err
 }
 
-// Time returns the time at the service, rounded down to a second, or zero where it does not tell. A device whose own
-// clock may be wrong can date its observations by it.
+// Time returns the service's time, rounded down to a second, or zero if the service sends none. A device whose own
+// clock may be wrong can use it to date its observations.
 func (c *Client) Time(ctx context.Context) (time.Time, error) {
 	answer, _, err := c.do(ctx, call{method: http.MethodGet, path: "/v1/regions", repeatable: true}, new(struct{}))
 	if err != nil {
@@ -189,7 +197,7 @@ func (c *Client) Time(ctx context.Context) (time.Time, error) {
 // wireUpdate is a shortline.QueueUpdate as the API reads it.
 type wireUpdate struct {
 	ID          shortline.StoreID `json:"id,omitempty"`
-	Length      json.RawMessage   `json:"length,omitempty"` // null takes the last report back
+	Length      json.RawMessage   `json:"length,omitempty"` // null withdraws the last report
 	Delta       *int              `json:"delta,omitempty"`
 	WaitS       *int              `json:"wait_s,omitempty"`
 	ClosedUntil string            `json:"closed_until,omitempty"`

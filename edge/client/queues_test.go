@@ -10,7 +10,7 @@ import (
 	"github.com/shortline/shortline"
 )
 
-// A wait of 0 that is not known is told from nobody waiting, whatever the release of the server.
+// An unknown wait can be distinguished from an empty line, with servers of any release.
 func TestKnownWaits(t *testing.T) {
 	for name, tc := range map[string]struct {
 		answer          string

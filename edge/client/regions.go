@@ -24,7 +24,7 @@ type RouteAnswer struct {
 	Client struct {
 		Lat    float64 `json:"lat"`
 		Lng    float64 `json:"lng"`
-		Source string  `json:"source"` // what the place was taken from: query, header, geoip or region
+		Source string  `json:"source"` // the source of the location: query, header, geoip or region
 		Header string  `json:"header,omitempty"`
 		Addr   string  `json:"addr,omitempty"`
 	} `json:"client"`
@@ -38,7 +38,7 @@ type RegionsAnswer struct {
 	Regions []RegionInfo `json:"regions"`
 	Primary *string      `json:"primary"` // nil while there is none
 	Epoch   uint64       `json:"epoch"`
-	Region  string       `json:"region"` // that answered
+	Region  string       `json:"region"` // the region that answered
 }
 
 // RegionInfo is one region.
@@ -64,8 +64,7 @@ type RegionNode struct {
 	Version string   `json:"version"`
 }
 
-// ExplainRoute asks, as an operator, where a client would be sent: by its address where addr is not empty, else by its
-// place.
+// ExplainRoute asks the admin API where a client would be sent. It uses addr, or the coordinates if addr is empty.
 func (c *Client) ExplainRoute(ctx context.Context, addr string, lat, lng float64) (*RouteAnswer, error) {
 	q := url.Values{}
 	if addr != "" {
@@ -77,8 +76,9 @@ func (c *Client) ExplainRoute(ctx context.Context, addr string, lat, lng float64
 		q.Set("lat", strconv.FormatFloat(lat, 'g', -1, 64))
 		q.Set("lng", strconv.FormatFloat(lng, 'g', -1, 64))
 	}
-	return ask[RouteAnswer](ctx, c,
-		call{admin: true, method: http.MethodGet, path: "/admin/v1/route", query: q, repeatable: true})
+	return ask[RouteAnswer](ctx, c, call{
+		admin: true, method: http.MethodGet, path: "/admin/v1/route", query: q, repeatable: true,
+	})
 }
 
 // Regions asks for every region.

@@ -61,7 +61,7 @@ func TestRetryPolicy(t *testing.T) {
 	}
 }
 
-// inMemory answers requests in the caller's bubble of time.
+// inMemory answers requests inside the caller's synctest bubble.
 type inMemory func(*http.Request) (*http.Response, error)
 
 func (f inMemory) RoundTrip(r *http.Request) (*http.Response, error) { return f(r) }
@@ -111,7 +111,7 @@ func TestWriteIsRepeatedWithItsKey(t *testing.T) {
 		if len(keys) != 4 || keys[0] == "" || keys[0] != keys[1] || keys[0] != keys[3] || bodies[0] != bodies[3] {
 			t.Errorf("keys %q, bodies %q", keys, bodies)
 		}
-		// 0.1 s, the 3 s asked for, 0.4 s, each with up to half as much again.
+		// The waits are 0.1 s, the requested 3 s, and 0.4 s, each plus up to 50 % of jitter.
 		if took := time.Since(begin); took < 3500*time.Millisecond || took > 5250*time.Millisecond {
 			t.Errorf("took %v", took)
 		}
@@ -198,7 +198,7 @@ func TestDeleteThatWasRepeatedMayFindNothing(t *testing.T) {
 	})
 }
 
-// slowReader yields n bytes, one each time that every passes.
+// slowReader yields n bytes, one in each interval.
 type slowReader struct {
 	n     int
 	every time.Duration
@@ -209,7 +209,7 @@ func (s *slowReader) Read(b []byte) (int, error) {
 	if s.n == 0 {
 		return 0, s.err
 	}
-	time.Sleep(s.every) // the bubble's time
+	time.Sleep(s.every) // fake time
 	s.n--
 	b[0] = '\n'
 	return 1, nil

@@ -8,9 +8,9 @@ import (
 
 // SearchQuery asks for stores by their name or address.
 type SearchQuery struct {
-	// Text has beginnings of words of the name, brand, street, postcode or city. Case and accents do not matter.
+	// Text has prefixes of words in the name, brand, street, postcode or city. Case and accents do not matter.
 	Text  string
-	Near  *Place // of stores that match equally well, those near it come first; may be nil
+	Near  *Place // breaks ties in favour of nearer stores; may be nil
 	Limit int    // zero leaves it to the server
 	ReadOptions
 }

@@ -5,20 +5,21 @@ import (
 	"sync"
 )
 
-// Session is what one user of the service has seen so far, as the tokens of the answers. It is safe for concurrent use,
-// and clients of several regions may share one: then a read in one region sees what was written through another.
+// Session records what one user has seen so far, as the tokens of the responses. It is safe for concurrent use. Clients
+// of several regions may share one. Then a read in one region sees what was written through another.
 //
-// Tokens are opaque, so of two answers that crossed on their way nobody here can tell which is newer. The session keeps
-// both until an answer is known to cover them: a read covers the token that it sent, a write covers everything known
-// when it was sent, and where there is more than one, the next read asks for consistency=strong, which covers them all.
-// A program that wants many cheap reads at once gives each its own session or reads with Eventual.
+// Tokens are opaque, so the client cannot tell which of two concurrent responses is newer. The session keeps both
+// tokens until a response is known to cover them. A read covers the token that it sent. A write covers all tokens known
+// when it was sent. If there are several tokens, the next read asks for consistency=strong, which covers them all.
+//
+// For many cheap concurrent reads, give each its own session, or read with Eventual.
 type Session struct {
 	mu       sync.Mutex
-	frontier []string // tokens of which any may be the newest, in order of arrival; guarded by mu
+	frontier []string // the candidates for the newest token, in order of arrival; guarded by mu
 }
 
-// Token returns the newest token, or one of those that may be the newest, or "" at the start of a session. Handing it to
-// another session's Observe makes that one see what this one saw.
+// Token returns the newest token, or one of the candidates for it. It returns "" for a new session. Pass it to another
+// session's Observe to make that session see what this one saw.
 func (s *Session) Token() string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -28,10 +29,10 @@ func (s *Session) Token() string {
 	return s.frontier[len(s.frontier)-1]
 }
 
-// Observe adds a token that came from elsewhere; later reads see at least what it stands for.
+// Observe adds a token from elsewhere. Later reads are at least as new as that token.
 func (s *Session) Observe(token string) { s.replace(nil, token) }
 
-// Forget starts the session anew.
+// Forget resets the session.
 func (s *Session) Forget() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -45,7 +46,7 @@ func (s *Session) known() []string {
 	return slices.Clone(s.frontier)
 }
 
-// replace adds a token that is at least as new as each of covered, which are dropped.
+// replace adds token and drops the covered tokens. token must be at least as new as each of them.
 func (s *Session) replace(covered []string, token string) {
 	if token == "" {
 		return

@@ -27,10 +27,11 @@ func TestSessionCarriesTheNewestToken(t *testing.T) {
 			t.Error(err)
 		}
 	}
-	read(ReadOptions{})                                                                                         // answers t1
-	read(ReadOptions{})                                                                                         // t2
-	read(ReadOptions{Consistency: Eventual})                                                                    // t3, outside
-	if _, err := c.SetQueue(ctx, shortline.QueueUpdate{ID: "a", Length: &length}, WriteOptions{}); err != nil { // t4
+	read(ReadOptions{})                      // answers t1
+	read(ReadOptions{})                      // t2
+	read(ReadOptions{Consistency: Eventual}) // t3, outside the session
+	// The write answers t4.
+	if _, err := c.SetQueue(ctx, shortline.QueueUpdate{ID: "a", Length: &length}, WriteOptions{}); err != nil {
 		t.Error(err)
 	}
 	read(ReadOptions{})                    // t5
@@ -145,8 +146,8 @@ func TestLostTokenStartsAnew(t *testing.T) {
 	}
 }
 
-// TestSessionNeverGoesBack runs many concurrent reads and writes against a counter with tokens, and after each write
-// reads through the same session: the read must be asked in a way that covers the write.
+// TestSessionNeverGoesBack runs many concurrent reads and writes against a counter with tokens. After each write it
+// reads through the same session. That read's request must cover the write.
 func TestSessionNeverGoesBack(t *testing.T) {
 	var mu sync.Mutex
 	at := 0

@@ -11,7 +11,7 @@ import (
 	"github.com/shortline/shortline"
 )
 
-// StoreAnswer is one store, with what was true when it was answered: see NearbyStore.
+// StoreAnswer is one store, with its state at the time of the response (see NearbyStore).
 type StoreAnswer struct {
 	Answer `json:"-"`
 	shortline.Store
@@ -20,7 +20,7 @@ type StoreAnswer struct {
 	ClosesAt *time.Time `json:"closes_at"`
 }
 
-// Created tells after PutStore that the store is new.
+// Created reports whether PutStore created a new store.
 func (a *StoreAnswer) Created() bool { return a.Status == http.StatusCreated }
 
 // Store returns one store. An unknown id is shortline.ErrNotFound.
@@ -46,13 +46,14 @@ func (c *Client) putStore(ctx context.Context, s shortline.Store, only Condition
 	if err != nil {
 		return nil, fmt.Errorf("store %s: %w", s.ID, err)
 	}
-	return ask[StoreAnswer](ctx, c,
-		call{method: http.MethodPut, path: path, body: body, contentType: "application/json",
-			repeatable: true, condition: only})
+	return ask[StoreAnswer](ctx, c, call{
+		method: http.MethodPut, path: path, body: body, contentType: "application/json",
+		repeatable: true, condition: only,
+	})
 }
 
-// DeleteStore removes the store and its queue. An unknown id is shortline.ErrNotFound, unless the call had to be sent
-// again: then it was most likely deleted by the first time, and DeleteStore returns nil.
+// DeleteStore removes the store and its queue. An unknown id is shortline.ErrNotFound, unless the call was retried. In
+// that case an earlier attempt most likely deleted the store, and DeleteStore returns nil.
 func (c *Client) DeleteStore(ctx context.Context, id shortline.StoreID) error {
 	return c.deleteStore(ctx, id, Condition{})
 }
@@ -96,15 +97,15 @@ type ImportAnswer struct {
 	Unchanged int           `json:"unchanged"`
 	Rejected  int           `json:"rejected"`
 	Errors    []RejectedRow `json:"errors"`
-	// ErrorsTruncated: not every rejected row is in Errors.
+	// ErrorsTruncated is true if Errors does not list every rejected row.
 	ErrorsTruncated bool `json:"errors_truncated"`
 
-	Format   string       `json:"format"`   // what the body was read as
+	Format   string       `json:"format"`   // the format in which the body was read
 	Ignored  []string     `json:"ignored"`  // columns or properties that were not read
-	IDFrom   []string     `json:"id_from"`  // fields of which ids were made, because nothing had them
-	Findings []Finding    `json:"findings"` // what looks wrong in the whole
-	Notes    []ChangedRow `json:"notes"`    // the first rows that went in with something changed or left out
-	Noted    int          `json:"noted"`    // how many there were
+	IDFrom   []string     `json:"id_from"`  // the fields from which ids were derived, if the rows had none
+	Findings []Finding    `json:"findings"` // what looks wrong across rows
+	Notes    []ChangedRow `json:"notes"`    // the first rows that were imported with changes or omissions
+	Noted    int          `json:"noted"`    // the total number of such rows
 }
 
 // Finding is something that several rows of an import have in common, and that looks wrong.
@@ -115,7 +116,7 @@ type Finding struct {
 	Remedy string `json:"remedy"`
 }
 
-// ChangedRow is a row that went in, but not as it was.
+// ChangedRow is a row that was imported with changes.
 type ChangedRow struct {
 	Line  int                    `json:"line"`
 	ID    shortline.StoreID      `json:"id"`
@@ -129,15 +130,15 @@ type RejectedRow struct {
 	Errors []shortline.FieldError `json:"errors"`
 }
 
-// Import streams stores from body to the server, which commits them as they come, 1,000 at a time. It is sent once;
-// after an error some of the rows may be in, and importing the same again is safe: what is there counts as unchanged.
-// It is given up when for Config.Timeout the server neither takes more nor answers; a slow body may take its time.
+// Import streams stores from body to the server, which commits them as they arrive, 1,000 at a time. It is sent once.
+// After an error, some rows may already be stored. Importing them again is safe: they count as unchanged. Import gives
+// up if the server neither reads nor responds for Config.Timeout. Time spent waiting for body does not count.
 func (c *Client) Import(ctx context.Context, format ImportFormat, body io.Reader) (*ImportAnswer, error) {
 	return c.importCall(ctx, call{stream: body, contentType: string(format)})
 }
 
-// ImportBytes imports a piece that is held in memory, and sends it again like any other safe call. A row that was
-// written by an attempt whose answer was lost counts as unchanged. The body must not be changed afterwards.
+// ImportBytes imports data from memory, and retries like any other safe call. If an attempt's response was lost, the
+// rows that it wrote count as unchanged. The caller must not change body afterwards.
 func (c *Client) ImportBytes(ctx context.Context, format ImportFormat, body []byte) (*ImportAnswer, error) {
 	return c.importCall(ctx, call{body: body, contentType: string(format), repeatable: true})
 }

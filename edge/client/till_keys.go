@@ -23,8 +23,8 @@ type TillKeysSpec struct {
 	Stores    []shortline.StoreID `json:"stores"`
 	Name      string              `json:"name,omitempty"`       // empty: "till"
 	ExpiresAt *time.Time          `json:"expires_at,omitempty"` // nil: never
-	// Seed is a secret such as crypto/rand.Text gives. Another call with the same API key and seed gets the same key
-	// for each store. Empty takes a new one, so that the call's own retries count once.
+	// Seed is a secret, for example from crypto/rand.Text. Another call with the same API key and seed gets the same
+	// key for each store. If it is empty, each call gets a new seed, which covers the call's own retries.
 	Seed string `json:"seed"`
 }
 
@@ -56,7 +56,7 @@ func (c *Client) CreateTillKeys(ctx context.Context, spec TillKeysSpec) (*NewKey
 	return out, err
 }
 
-// TillKeys returns the till keys of a store, ended ones too.
+// TillKeys returns the till keys of a store, including expired and revoked ones.
 func (c *Client) TillKeys(ctx context.Context, store shortline.StoreID) (*KeysAnswer, error) {
 	return ask[KeysAnswer](ctx, c, call{method: http.MethodGet, path: tillKeysPath,
 		query: url.Values{"store": {string(store)}}, repeatable: true, read: true})

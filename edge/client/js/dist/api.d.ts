@@ -8,7 +8,7 @@ export interface Area extends Place {
     /** How many stores. */
     limit?: number;
 }
-/** What a wait rests on: the last report, what is usual at this hour, or both. */
+/** What a wait is based on: the last report, what is usual at this hour, or both. */
 export type Basis = "report" | "report_and_usual" | "usual";
 /** A store's last report, and what to expect now. */
 export interface Queue {
@@ -103,7 +103,7 @@ export interface FoundStore extends Place {
     address: Address | null;
 }
 export interface SearchQuery extends Partial<Place> {
-    /** Beginnings of words of the name, brand, street, postcode or city. */
+    /** Prefixes of words in the name, brand, street, postcode or city. */
     q: string;
     limit?: number;
 }
@@ -126,7 +126,7 @@ export interface NearbyQuery extends Area {
     /** A store must have every one. */
     tag?: string | readonly string[];
     brand?: string;
-    /** The members that each store is to have. The others are left out. */
+    /** The fields to return for each store. The others are left out. */
     fields?: string | readonly Exclude<keyof NearbyStore, "expected">[];
     cursor?: string | null;
     consistency?: "eventual" | "session" | "strong";

@@ -4,9 +4,9 @@ export const trim = (url) => url.replace(/\/+$/, "");
 export const isHTTP = (url) => /^https?:\/\/[^/]+/i.test(url);
 const onLoopback = (url) => /^https?:\/\/(localhost|127(\.\d+){3}|\[::1\])(:|\/|$)/i.test(url);
 /**
- * Makes the regions the client's servers, and returns their URLs. The server that the user named stays in the list.
- * A node may not know that it is behind a proxy. Then it tells its loopback address, which is left out, or the proxy's
- * bare host, which stands for the named server.
+ * Makes the regions the client's servers, and returns their URLs. The server that the user named stays in the list. A
+ * node may not know that it is behind a proxy. Then it advertises either its loopback address, which is dropped, or the
+ * proxy's bare host, which is read as the named server.
  */
 export function adopt(client, regions) {
     const named = client.server;
@@ -32,7 +32,7 @@ export class Failures {
     pause(...servers) {
         return Math.max(0, Math.min(...servers.map((s) => this.#until.get(s) ?? 0)) - performance.now());
     }
-    /** Whether any server is to be left alone now. */
+    /** Whether any server's Retry-After is still running. */
     get pausing() {
         return [...this.#until.keys()].some((s) => this.pause(s) > 0);
     }

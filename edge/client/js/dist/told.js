@@ -4,7 +4,7 @@
  */
 const holdBack = 10_000;
 const time = (line) => (line.updated_at ? Date.parse(line.updated_at) : 0);
-/** What a feed has told of each store, so that it does not go back when it moves to a lagging node. */
+/** What a feed has delivered for each store, so that it does not go back in time after a move to a lagging node. */
 export class Told {
     #lines = new Map();
     /** The stores on which the new node has not caught up yet, each with the older line that it sent. */
@@ -27,7 +27,7 @@ export class Told {
         clearTimeout(this.#timer);
         this.#held.clear();
     }
-    /** Returns the line, or the one told before if this one is held back. */
+    /** Returns the line, or the last delivered one if this one is held back. */
     newest(line) {
         const before = this.#lines.get(line.id);
         if (before && this.#held.has(line.id) && time(line) < time(before)) {

@@ -48,7 +48,7 @@ export class Shortline {
   servers: string[];
   key: string;
   timeout: number;
-  /** The place in history that this client has seen. Reads send it, so they show that much in any region. */
+  /** The newest point in history that this client has seen. Reads send it, so no region returns older data. */
   token = "";
   /** The region that gave the last answer; empty before the first. */
   region = "";
@@ -115,8 +115,8 @@ export class Shortline {
   }
 
   /**
-   * Learns the regions, so that the client can go on when one fails. It returns their base URLs, best first, or none
-   * if no server tells. The server `failed` is asked only if no other is known.
+   * Learns the regions, so that the client can fail over. It returns their base URLs, best first, or none if no server
+   * answers. The server `failed` is asked only if no other is known.
    */
   async route(place?: api.Place, failed?: string, options?: CallOptions): Promise<string[]> {
     const path = withQuery("/v1/route", { lat: place?.lat, lng: place?.lng });

@@ -33,7 +33,7 @@ export interface LiveOptions {
   onRemoved?: (id: string) => void;
   /** The connection is lost. The feed reconnects, and a snapshot follows. */
   onLost?: (error: Error) => void;
-  /** The service refuses for good, for example the key. Nothing more comes. */
+  /** The service refuses permanently, for example because of the key. No more events follow. */
   onEnd?: (error: Error) => void;
 }
 

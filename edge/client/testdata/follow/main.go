@@ -1,4 +1,4 @@
-// Command follow prints what Live tells of the store "a" at a server. edge/console/e2e/cuts.spec.ts runs it.
+// Command follow prints the live events of the store "a" at a server. edge/console/e2e/cuts.spec.ts runs it.
 package main
 
 import (
