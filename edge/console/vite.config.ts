@@ -10,7 +10,7 @@ export default defineConfig({
   build: {
     outDir: "dist",
     target: "es2022",
-    assetsInlineLimit: 0, // the page's policy allows no inline code, and files of their own can be kept
+    assetsInlineLimit: 0, // the page's policy forbids inline code, and separate files can be cached
     modulePreload: { polyfill: false },
     reportCompressedSize: false,
     chunkSizeWarningLimit: 2000,
@@ -32,6 +32,9 @@ export default defineConfig({
     },
   },
   server: {
-    proxy: Object.fromEntries(["/v1", "/admin", "/shortline.js", "/docs", "/openapi.json"].map((path) => [path, { target: node, ws: true, changeOrigin: true }])),
+    proxy: Object.fromEntries(
+      ["/v1", "/admin", "/shortline.js", "/docs", "/openapi.json"]
+        .map((path) => [path, { target: node, ws: true, changeOrigin: true }]),
+    ),
   },
 });

@@ -1,8 +1,8 @@
-// The JavaScript client in a browser, against a real node. Faults are put in between.
+// The JavaScript client in a browser, against a real node, with faults injected between them.
 import { expect, type Page, type Route, type WebSocket } from "@playwright/test";
 import { loadClient, test } from "./clients";
 
-// To record the body of a HEAD answer, tracing sends a GET. That would take the only place of the full node below.
+// To record the body of a HEAD response, tracing sends a GET. That would take the only slot of the full node below.
 test.use({ trace: "off" });
 
 const once = (page: Page, url: string, handle: (route: Route) => unknown) => page.route(url, handle, { times: 1 });

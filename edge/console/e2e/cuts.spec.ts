@@ -9,7 +9,7 @@ import type { Watch } from "./look";
 import { behindNginx } from "./nginx";
 import { env, program, type Node } from "./service";
 
-/** Starts to follow the store "a". It says "connected to URL" and "N in line". It returns how to stop. */
+/** Starts to follow the store "a". It says "connected to URL" and "N in line". It returns a stop function. */
 type Client = (base: string, say: (text: string) => void) => Promise<() => unknown>;
 
 const command = (file: string, ...args: string[]): Client => async (base, say) => {
@@ -32,7 +32,7 @@ const browser = (page: Page, watch: Watch, mutant?: Mutant): Client => async (ba
   return () => page.goto("about:blank");
 };
 
-/** Returns the lengths that the client tells. They are reported in the order 1, 2, 3; the lagging node misses 2. */
+/** Returns the lengths that the client delivers. The reports are 1, 2, 3, and the lagging node misses 2. */
 async function across(how: Cut, seconds: number, name: string, client: Client, node: () => Promise<Node>) {
   const [lagging, first] = [await node(), await node()];
   for (const [i, n] of [lagging, first].entries()) {

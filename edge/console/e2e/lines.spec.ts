@@ -1,4 +1,5 @@
-// What the page says of lines, on real answers: what is old looks old, what is not known never looks short, and a closed store has no line.
+// How the page shows lines, with real responses. Old reports look old, unknown lines never look short, and a closed
+// store has no line.
 import type { Page } from "@playwright/test";
 import { expect, look, open, test } from "./look";
 import { link, signIn } from "./manager";
@@ -8,10 +9,16 @@ import { lookAt } from "./shops";
 const hour = 3_600_000;
 
 /** The time of day in a zone. */
-const clock = (at: number, timeZone: string) => new Intl.DateTimeFormat("en-GB", { timeZone, hour: "2-digit", minute: "2-digit" }).format(at);
+const clock = (at: number, timeZone: string) =>
+  new Intl.DateTimeFormat("en-GB", { timeZone, hour: "2-digit", minute: "2-digit" }).format(at);
 
-/** A time zone in which it is the afternoon, so that what was four hours ago and what is in three is of today; none has summer time. */
-const afternoon = () => ["Pacific/Honolulu", "America/Bogota", "Africa/Accra", "Asia/Karachi", "Australia/Brisbane"].find((z) => /^(1[4-9]|20)/.test(clock(Date.now(), z)))!;
+/**
+ * A time zone in which it is afternoon, so that four hours ago and three hours from now are both today. None of these
+ * zones has daylight saving.
+ */
+const afternoon = () =>
+  ["Pacific/Honolulu", "America/Bogota", "Africa/Accra", "Asia/Karachi", "Australia/Brisbane"]
+    .find((z) => /^(1[4-9]|20)/.test(clock(Date.now(), z)))!;
 
 const go = (page: Page, address: string) => page.evaluate((a) => void (location.hash = a), address);
 
@@ -25,15 +32,23 @@ test("lines that are new, old, usual, closed and not known", async ({ page, watc
   const spoken = (time: string) => time.replace(/^0/, "");
   const opens = at(120);
   const closes = at(25);
-  const store = (id: string, east: number, hours = "24/7"): Store => ({ id, name: `Shop ${id}`, lat: 50, lng: east, hours, timezone: zone, service_s: 60 });
+  const store = (id: string, east: number, hours = "24/7"): Store => ({
+    id, name: `Shop ${id}`, lat: 50, lng: east, hours, timezone: zone, service_s: 60,
+  });
   await n.load([
     store("new", 8.01, ""), store("office", 8.02), store("usual", 8.03), store("old", 8.04), store("back", 8.05),
-    store("empty", 9.01), store("closed", 9.02, `Mo-Su ${opens}-${at(180)}`), store("shut", 9.03), store("late", 9.04, `Mo-Su 06:00-${closes}`), store("never", 9.05),
+    store("empty", 9.01), store("closed", 9.02, `Mo-Su ${opens}-${at(180)}`), store("shut", 9.03),
+    store("late", 9.04, `Mo-Su 06:00-${closes}`), store("never", 9.05),
   ]);
 
   // Two weeks in which five people were waiting all the time, until four hours ago.
   const now = Date.now();
-  const past = Array.from({ length: 28 * 24 }, (_, i) => ({ id: "usual", length: 5, observed_at: new Date(now - 4 * hour - (28 * 24 - 1 - i) * (hour / 2)).toISOString() }));
+  const past = Array.from(
+    { length: 28 * 24 },
+    (_, i) => ({
+      id: "usual", length: 5, observed_at: new Date(now - 4 * hour - (28 * 24 - 1 - i) * (hour / 2)).toISOString(),
+    }),
+  );
   const { results } = await n.ask("POST", "/v1/queues", JSON.stringify({ updates: past }));
   expect(results.filter((r: { applied: boolean }) => !r.applied)).toEqual([]);
   await n.report("new", 3);
@@ -46,11 +61,13 @@ test("lines that are new, old, usual, closed and not known", async ({ page, watc
   await n.report("shut", 0);
   await n.say("shut", { closed_until: new Date(now + 2 * hour).toISOString() });
   await n.report("late", 60);
-  await expect.poll(async () => (await n.ask("GET", "/v1/stores/usual/queue")).basis, { message: "what is usual is learned once a minute", timeout: 240_000 }).toBe("usual");
+  await expect.poll(async () => (await n.ask("GET", "/v1/stores/usual/queue")).basis, {
+    message: "what is usual is learned once a minute", timeout: 240_000,
+  }).toBe("usual");
 
   const row = (id: string) => page.locator(`.row[data-store="${id}"] .row-wait`);
   const pin = (id: string) => page.locator(`.map .pin[aria-label*="Shop ${id},"]`);
-  /** Nothing about a store has the colour of a wait. */
+  /** Checks that no part of a store has a wait colour. */
   const grey = async (id: string) => {
     await expect(row(id).locator("b")).toHaveAttribute("style", /--wait: ?#93a1b3/);
     await expect(pin(id)).toHaveAttribute("style", /--wait: ?#93a1b3/);
@@ -68,7 +85,7 @@ test("lines that are new, old, usual, closed and not known", async ({ page, watc
   for (const id of ["usual", "old", "back"]) await grey(id);
   await expect(pin("usual")).toHaveClass(/usual/);
   await look(page, "open");
-  await page.emulateMedia({ colorScheme: "light", forcedColors: "active" }); // where there are no colours of ours, the shape tells
+  await page.emulateMedia({ colorScheme: "light", forcedColors: "active" }); // with forced colours, shapes must do
   const border = (id: string) => row(id).locator("b").evaluate((b) => getComputedStyle(b, "::before").borderStyle);
   expect([await border("usual"), await border("new")]).toEqual(["dashed", "none"]);
   await page.screenshot({ path: test.info().outputPath("open-high-contrast.png") });
@@ -92,9 +109,13 @@ test("lines that are new, old, usual, closed and not known", async ({ page, watc
   for (const id of ["closed", "shut", "late", "never"]) await grey(id);
   await look(page, "closed");
   await page.getByRole("button", { name: "Shortest line" }).click();
-  await expect.poll(() => page.locator(".row").evaluateAll((rows) => rows.map((r) => (r as HTMLElement).dataset.store))).toEqual(["empty", "never", "late", "closed", "shut"]);
+  await expect.poll(
+    () => page.locator(".row").evaluateAll((rows) => rows.map((r) => (r as HTMLElement).dataset.store)),
+  ).toEqual(["empty", "never", "late", "closed", "shut"]);
 
-  for (const [id, place, says] of [["usual", 8, /usually 5 minlast report/], ["closed", 9, /closedopens at/], ["old", 8, /not knownlast report/]] as const) {
+  for (const [id, place, says] of [
+    ["usual", 8, /usually 5 minlast report/], ["closed", 9, /closedopens at/], ["old", 8, /not knownlast report/],
+  ] as const) {
     await go(page, `people/50.00000,${place}.00000/${id}`);
     await expect(page.locator(".store h1")).toHaveText(`Shop ${id}`);
     await expect(page.locator(".store-wait")).toHaveText(says);

@@ -1,4 +1,4 @@
-// What all tests of the page have: a watch over what it complains of and whom it asks, axe, and screenshots.
+// Shared by all page tests: a watch on the page's errors and requests, axe, and screenshots.
 import AxeBuilder from "@axe-core/playwright";
 import { test as base, expect, type Locator, type Page } from "@playwright/test";
 import { startNode, type Node } from "./service";
@@ -14,7 +14,9 @@ export class Watch {
   constructor(page: Page) {
     page.on("pageerror", (e) => this.faults.push(`exception: ${e.stack ?? e.message}`));
     page.on("console", (m) => {
-      if (m.type() === "error" || m.type() === "warning") this.faults.push(`${m.type()}: ${m.text()} ${m.location().url}`);
+      if (m.type() === "error" || m.type() === "warning") {
+        this.faults.push(`${m.type()}: ${m.text()} ${m.location().url}`);
+      }
     });
     page.on("request", (r) => this.asks(r.url()));
     page.on("websocket", (s) => this.asks(s.url()));
@@ -23,7 +25,9 @@ export class Watch {
   private asks(address: string): void {
     this.asked.push(address);
     const { host, protocol } = new URL(address);
-    if (!this.hosts.has(host) && protocol !== "data:" && protocol !== "blob:") this.faults.push(`outside request: ${address}`);
+    if (!this.hosts.has(host) && protocol !== "data:" && protocol !== "blob:") {
+      this.faults.push(`outside request: ${address}`);
+    }
   }
 
   /** The page may ask these hosts, with their ports, and no others. */
@@ -31,18 +35,18 @@ export class Watch {
     for (const host of hosts) this.hosts.add(host);
   }
 
-  /** Complaints that the test itself brings about. */
+  /** Ignores errors that the test itself causes. */
   forgive(...complaints: RegExp[]): void {
     this.forgiven.push(...complaints);
   }
 
-  /** All complaints so far, and requests to hosts that the page has no business with. */
+  /** All errors so far, and requests to hosts that are not allowed. */
   get complaints(): string[] {
     return this.faults.filter((f) => !this.forgiven.some((r) => r.test(f)));
   }
 }
 
-/** A test whose page must have complained of nothing in the end, with nodes that end with it. */
+/** A test that fails if its page logged errors. Its nodes stop when it ends. */
 export const test = base.extend<{ watch: Watch; node: (...args: string[]) => Promise<Node> }>({
   node: async ({}, use) => {
     const nodes: Node[] = [];
@@ -54,7 +58,7 @@ export const test = base.extend<{ watch: Watch; node: (...args: string[]) => Pro
     await Promise.all(nodes.map((n) => n.end()));
   },
   watch: [
-    async ({ page, node: _ }, use) => { // before the nodes end, which the page would complain of
+    async ({ page, node: _ }, use) => { // ends before the nodes stop, which would cause errors on the page
       const watch = new Watch(page);
       await use(watch);
       expect(watch.complaints, "what the page complained of").toEqual([]);
@@ -69,21 +73,30 @@ export async function open(page: Page, watch: Watch, url: string): Promise<void>
   await page.goto(url);
 }
 
-/** Runs axe over the page as it is: serious and critical violations, or all, each with its elements. */
+/** Runs axe on the page. It returns the serious and critical violations, or all, each with its elements. */
 export async function barriers(page: Page, all = false): Promise<string[]> {
-  // Colours are on their way till then.
-  await page.waitForFunction(() => document.getAnimations().every((a) => a.playState !== "running" || a.effect?.getComputedTiming().iterations === Infinity));
-  const { violations } = await new AxeBuilder({ page }).options({ preload: false, resultTypes: ["violations"] }).setLegacyMode().analyze();
+  // Wait for colour transitions to end.
+  await page.waitForFunction(
+    () =>
+      document.getAnimations()
+        .every((a) => a.playState !== "running" || a.effect?.getComputedTiming().iterations === Infinity),
+  );
+  const { violations } = await new AxeBuilder({ page })
+    .options({ preload: false, resultTypes: ["violations"] })
+    .setLegacyMode()
+    .analyze();
   return violations
     .filter((v) => all || v.impact === "serious" || v.impact === "critical")
-    .map((v) => `${v.id}: ${v.help}: ${v.nodes.map((n) => `${n.html.slice(0, 200)} (${n.any.concat(n.all, n.none).map((c) => c.message).join("; ")})`).join(" | ")}`);
+    .map((v) => `${v.id}: ${v.help}: ` + v.nodes
+      .map((n) => `${n.html.slice(0, 200)} (${n.any.concat(n.all, n.none).map((c) => c.message).join("; ")})`)
+      .join(" | "));
 }
 
 const screens = { phone: { width: 390, height: 844 }, wide: { width: 1300, height: 850 } };
 
 /**
- * Looks at a state of the page light and dark, on a phone and on a wide screen, and takes a picture of each. Nothing in the header is cut short;
- * and axe, which takes its time, finds nothing on the wide screen when it is light, and nothing on the phone when it is dark.
+ * Takes screenshots of the page in light and dark, on a phone and on a wide screen. It checks that nothing in the
+ * header is cut off. Axe is slow, so it runs only on the light wide screen and the dark phone.
  */
 export async function look(page: Page, state: string): Promise<void> {
   await test.step(`look: ${state}`, async () => {
@@ -92,7 +105,9 @@ export async function look(page: Page, state: string): Promise<void> {
       for (const scheme of ["light", "dark"] as const) {
         await page.emulateMedia({ colorScheme: scheme });
         await expect(page.locator("html")).toHaveAttribute("data-theme", scheme);
-        if ((screen === "wide") === (scheme === "light")) expect.soft(await barriers(page), `${state}, ${screen}, ${scheme}`).toEqual([]);
+        if ((screen === "wide") === (scheme === "light")) {
+          expect.soft(await barriers(page), `${state}, ${screen}, ${scheme}`).toEqual([]);
+        }
         expect.soft(await cut(page), `${state}, ${screen}, ${scheme}: text that is cut short`).toEqual([]);
         await page.screenshot({ path: test.info().outputPath(`${state}-${screen}-${scheme}.png`) });
       }
@@ -100,15 +115,17 @@ export async function look(page: Page, state: string): Promise<void> {
   });
 }
 
-/** What in the page's header has less room than its text needs, and whether the page is wider than its window. */
+/** Lists the header's elements whose text does not fit, and the page if it is wider than its window. */
 function cut(page: Page): Promise<string[]> {
   return page.evaluate(() => {
-    const short = [...document.querySelectorAll<HTMLElement>(".top *")].filter((e) => e.clientWidth > 1 && (e.scrollWidth > e.clientWidth || e.scrollHeight > e.clientHeight + 1));
-    return short.map((e) => `${e.className || e.tagName}: ${e.innerText}`).concat(document.documentElement.scrollWidth > innerWidth ? ["the page"] : []);
+    const short = [...document.querySelectorAll<HTMLElement>(".top *")]
+      .filter((e) => e.clientWidth > 1 && (e.scrollWidth > e.clientWidth || e.scrollHeight > e.clientHeight + 1));
+    return short.map((e) => `${e.className || e.tagName}: ${e.innerText}`)
+      .concat(document.documentElement.scrollWidth > innerWidth ? ["the page"] : []);
   });
 }
 
-/** Goes on with the Tab key until an element has the focus, and presses Enter. */
+/** Presses Tab until the element has the focus, and then Enter. */
 export async function enter(page: Page, wanted: Locator): Promise<void> {
   await expect(wanted).toBeVisible();
   for (let i = 0; !(await wanted.evaluate((e) => e === document.activeElement)); i++) {

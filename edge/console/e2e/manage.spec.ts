@@ -33,7 +33,7 @@ async function withShops(n: Api): Promise<Api> {
   return n;
 }
 
-/** Looks on a tablet, too. The panel never scrolls sideways, and no name has become an element. */
+/** Also checks a tablet. The panel must not scroll sideways, and no name may be parsed as HTML. */
 async function lookEverywhere(page: Page, state: string): Promise<void> {
   for (const width of [340, 820]) {
     await page.setViewportSize({ width, height: 1180 });

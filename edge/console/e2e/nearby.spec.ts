@@ -5,7 +5,9 @@ import type { Store } from "./service";
 test("finds the nearest stores by a click, and sees one change", async ({ page, watch, node }, info) => {
   const webgl = info.project.name === "webgl";
   const n = await node();
-  const stores: Store[] = Array.from({ length: 8 }, (_, i) => ({ id: `s${i}`, name: `Store ${i}`, lat: -i, lng: 2 * i, service_s: 60 }));
+  const stores: Store[] = Array.from(
+    { length: 8 }, (_, i) => ({ id: `s${i}`, name: `Store ${i}`, lat: -i, lng: 2 * i, service_s: 60 }),
+  );
   await n.load(stores);
   for (const s of stores) await n.report(s.id, 3);
   await open(page, watch, n.url);

@@ -3,7 +3,8 @@ import type { Page } from "@playwright/test";
 import { barriers, expect, look, open, test } from "./look";
 
 test("axe finds what is wrong with a page, and nothing wrong with another one", async ({ page }) => {
-  const show = (body: string) => page.setContent(`<!doctype html><html lang="en"><title>x</title><main><h1>x</h1>${body}</main>`);
+  const show = (body: string) =>
+    page.setContent(`<!doctype html><html lang="en"><title>x</title><main><h1>x</h1>${body}</main>`);
   await show(`<button aria-label="Close">×</button><p style="color: #333">Readable</p>`);
   expect(await barriers(page)).toEqual([]);
   await show(`<img src="data:,"><button></button><p style="color: #ccc">Pale</p>`);
@@ -19,7 +20,7 @@ test("a node without stores", async ({ page, watch, node }) => {
 
 test("a node that asks for a key", async ({ page, watch, node }) => {
   const n = await node("--require-key-for-reads");
-  watch.forgive(/status of 401/, /\/v1\/live/); // the browser tells of every refusal
+  watch.forgive(/status of 401/, /\/v1\/live/); // the browser logs every refusal
   await open(page, watch, n.url);
   await expect(page.locator(".keyform")).toBeVisible();
   await look(page, "locked");
@@ -60,17 +61,27 @@ test("what people see", async ({ page, watch, node }) => {
   await page.locator(".back").click();
   await expect(page.locator(".row")).toHaveCount(5);
 
-  await page.route("**/v1/nearby?**", (route) => route.fulfill({ status: 500, contentType: "application/problem+json", json: { title: "Internal Server Error", status: 500, detail: "The answer could not be made." } }));
+  await page.route(
+    "**/v1/nearby?**",
+    (route) =>
+      route.fulfill({
+        status: 500,
+        contentType: "application/problem+json",
+        json: { title: "Internal Server Error", status: 500, detail: "The answer could not be made." },
+      }),
+  );
   await go(page, "people/40.71280,-74.00600?order=distance&closed=1");
   await expect(page.locator(".trouble")).toContainText("The waits cannot be loaded");
   await look(page, "error");
   await page.unroute("**/v1/nearby?**");
   await expect(page.locator(".row")).toHaveCount(5); // it tries again by itself
   const width = async () => {
-    const lefts = await page.locator(".map .pin").evaluateAll((pins) => pins.map((p) => p.getBoundingClientRect().left));
+    const lefts = await page.locator(".map .pin")
+      .evaluateAll((pins) => pins.map((p) => p.getBoundingClientRect().left));
     return Math.max(...lefts) - Math.min(...lefts);
   };
-  await expect.poll(width, { message: "the map has come near, though another place was shown before" }).toBeGreaterThan(100);
+  await expect.poll(width, { message: "the map has come near, though another place was shown before" })
+    .toBeGreaterThan(100);
 
   await n.end();
   await expect(page.locator(".connection")).toHaveText("Offline");

@@ -14,13 +14,14 @@ test.beforeAll(async () => {
 });
 test.afterAll(() => planet?.end());
 
-/** Until both standbys confirm writes, so that a failover may lose nothing and either may be all that is left. */
+/** Waits until both standbys confirm writes. Then a failover loses nothing, even if only one of them is left. */
 async function steady(region: string): Promise<void> {
   await expect
     .poll(
       async () => {
         const cluster = await planet.api(region).ask("GET", "/admin/v1/cluster");
-        return !cluster.operation && cluster.durability.mode === "quorum" && cluster.sync.length === 2 && !cluster.risk?.barred;
+        return !cluster.operation && cluster.durability.mode === "quorum" && cluster.sync.length === 2 &&
+          !cluster.risk?.barred;
       },
       { message: "both standbys confirm writes" },
     )
@@ -32,7 +33,8 @@ test("three regions: a change seen, the primary moved, regions killed", async ({
   watch.allow(...planet.hosts);
   const { stores } = await us.ask("GET", "/v1/nearby?lat=51.5074&lng=-0.1278&limit=1");
   const store = await us.ask("GET", `/v1/stores/${stores[0].id}`);
-  await us.ask("PUT", `/v1/stores/${store.id}`, JSON.stringify({ ...store, hours: "24/7" })); // a closed one has no line
+  // A closed store would have no line.
+  await us.ask("PUT", `/v1/stores/${store.id}`, JSON.stringify({ ...store, hours: "24/7" }));
   await us.report(store.id, 3);
   await open(page, watch, `${ap.url}/#people/${store.lat},${store.lng}?order=distance`);
   const queue = page.locator(`.row[data-store="${store.id}"] .row-wait`);
@@ -43,8 +45,11 @@ test("three regions: a change seen, the primary moved, regions killed", async ({
     const seen = page.evaluate(
       (id) =>
         new Promise<number>((done) => {
-          const look = () => document.querySelector(`.row[data-store="${id}"] .row-wait`)?.textContent?.includes("41 in line") && done(Date.now());
-          new MutationObserver(look).observe(document.querySelector(".rows")!, { subtree: true, childList: true, characterData: true });
+          const look = () =>
+            document.querySelector(`.row[data-store="${id}"] .row-wait`)?.textContent?.includes("41 in line") &&
+              done(Date.now());
+          new MutationObserver(look)
+            .observe(document.querySelector(".rows")!, { subtree: true, childList: true, characterData: true });
         }),
       store.id,
     );
@@ -79,11 +84,12 @@ test("three regions: a change seen, the primary moved, regions killed", async ({
     await look(page, "regions");
   });
 
-  // They are over too soon to be looked at; what the page draws of them is that of an answer like the service's.
+  // Real operations end too quickly to inspect, so the page gets a mocked response.
   for (const kind of ["switchover", "failover", "reinstate", "of a newer region"] as const) {
     await test.step(`a ${kind} is under way`, async () => {
       await underWay(page, kind);
-      await expect(page.locator(".under-way h2")).toContainText(kind === "reinstate" ? "us-east is made primary again" : `${kind} from us-east to eu-west`);
+      await expect(page.locator(".under-way h2"))
+        .toContainText(kind === "reinstate" ? "us-east is made primary again" : `${kind} from us-east to eu-west`);
       await expect(page.locator(".under-way li.now")).toHaveCount(kind === "of a newer region" ? 0 : 1);
       await expect(page.locator(".under-way li.done")).not.toHaveCount(0);
       if (kind === "switchover" || kind === "failover") await look(page, `${kind}-under-way`);
@@ -117,7 +123,7 @@ test("three regions: a change seen, the primary moved, regions killed", async ({
   await test.step("a failover wants the region's name typed out", async () => {
     await region.getByRole("button", { name: "Fail over…" }).click();
     const dialog = page.getByRole("dialog");
-    await expect(dialog.locator(".notice.warning")).toContainText("not-suspected"); // the primary is well
+    await expect(dialog.locator(".notice.warning")).toContainText("not-suspected"); // the primary is healthy
     await dialog.getByLabel("override the rule not-suspected").check();
     await expect(dialog.locator(".notice.warning")).toHaveCount(0);
     const button = dialog.getByRole("button", { name: "Fail over" });
@@ -149,7 +155,7 @@ test("three regions: a change seen, the primary moved, regions killed", async ({
   });
 
   await test.step("the primary is switched over from the page", async () => {
-    await steady("ap-southeast"); // what was drained follows again
+    await steady("ap-southeast"); // the drained region is a standby again
     await region.getByRole("button", { name: "Make primary" }).click();
     const dialog = page.getByRole("dialog");
     await expect(dialog.locator(".expected")).toContainText("writes wait");
@@ -159,7 +165,8 @@ test("three regions: a change seen, the primary moved, regions killed", async ({
     await expect(region.locator(".chip.primary")).toBeVisible();
     await expect(page.locator(".history .switchover", { hasText: "from the page" }).locator(".shares")).toBeVisible();
     const epoch = /epoch (\d+)/.exec(await page.locator(".figures.state").innerText())![1];
-    await expect(page.locator(".epochs")).toHaveAttribute("aria-label", new RegExp(`us-east for .*, then epoch ${epoch}: eu-west for`));
+    await expect(page.locator(".epochs"))
+      .toHaveAttribute("aria-label", new RegExp(`us-east for .*, then epoch ${epoch}: eu-west for`));
     await expect(page.locator(".epochs g g text", { hasText: epoch })).toBeVisible();
     expect(await barriers(page)).toEqual([]);
   });
@@ -199,7 +206,7 @@ function report(info: TestInfo, what: string, ms: number): void {
   if (strict) expect(ms, what).toBeLessThanOrEqual(1000);
 }
 
-/** Asks for a verb with a button that opens its dialog, and carries it out. */
+/** Opens a command's dialog with its button, and runs the command. */
 async function carryOut(page: Page, opens: Locator, verb: string): Promise<void> {
   await opens.click();
   const dialog = page.getByRole("dialog");
@@ -208,15 +215,20 @@ async function carryOut(page: Page, opens: Locator, verb: string): Promise<void>
   await expect(dialog).toHaveCount(0);
 }
 
-/** Lets the page be told of an operation that is half done. */
+/** Mocks a half-finished operation for the page. */
 async function underWay(page: Page, kind: string): Promise<void> {
   const at = new Date().toISOString();
   const mark = (step: string, took_ms: number) => ({ step, at, took_ms });
   const operation: Operation = {
-    kind: kind as Operation["kind"], epoch: 2, from: "us-east", to: "eu-west", by: kind === "failover" ? "ap-southeast" : "admin", begun: at, automatic: kind === "failover",
+    kind: kind as Operation["kind"], epoch: 2, from: "us-east", to: "eu-west",
+    by: kind === "failover" ? "ap-southeast" : "admin", begun: at, automatic: kind === "failover",
     why: kind === "failover" ? "the lease was not renewed, and its database does not answer" : "maintenance in us-east",
     step: "detach",
-    marks: [mark("intent", 3), mark("lease", kind === "failover" ? 1720 : 8), ...(kind === "switchover" ? [mark("read-only", 21), mark("catch-up", 34)] : []), mark(kind === "reinstate" ? "promote" : "detach", 12)],
+    marks: [
+      mark("intent", 3), mark("lease", kind === "failover" ? 1720 : 8),
+      ...(kind === "switchover" ? [mark("read-only", 21), mark("catch-up", 34)] : []),
+      mark(kind === "reinstate" ? "promote" : "detach", 12),
+    ],
     ...(kind === "reinstate" ? { to: undefined, target: "us-east", step: "target" } : {}),
   };
   await page.route("**/admin/v1/cluster", async (route) => {

@@ -19,18 +19,24 @@ function chromium(): string {
 
 const executablePath = chromium();
 /** Draws by software, which works without a graphics card. */
-const webgl = { launchOptions: { executablePath, args: ["--use-gl=angle", "--use-angle=swiftshader", "--enable-unsafe-swiftshader"] } };
-/** Then the page takes the plain map. */
+const webgl = {
+  launchOptions: { executablePath, args: ["--use-gl=angle", "--use-angle=swiftshader", "--enable-unsafe-swiftshader"] },
+};
+/** Without WebGL, the page uses the plain map. */
 const plain = { launchOptions: { executablePath, args: ["--disable-3d-apis"] } };
 /** With a font like those that most people have, if it is installed (Debian: fonts-inter). */
-const pictures = { launchOptions: { ...webgl.launchOptions, env: { ...process.env, FONTCONFIG_FILE: resolve("fonts.conf") } as Record<string, string> } };
+const pictures = {
+  launchOptions: {
+    ...webgl.launchOptions, env: { ...process.env, FONTCONFIG_FILE: resolve("fonts.conf") } as Record<string, string>,
+  },
+};
 
 export default defineConfig({
   outputDir: "results", // screenshots of each state; traces of what failed
   forbidOnly: Boolean(process.env.CI),
   workers: 1, // several browsers and a planet would be too much for two cores
   timeout: 600_000,
-  expect: { timeout: 90_000 }, // for what takes a moment on a busy machine
+  expect: { timeout: 90_000 }, // allows for a busy machine
   reporter: "list",
   use: {
     viewport: { width: 1300, height: 850 },

@@ -10,7 +10,8 @@ test("the console works under a path of nginx", async ({ page, watch, node }, in
   await behindNginx(n.url, async (base) => {
     await open(page, watch, base); // without the last slash
     await expect(page.locator(".figures")).toContainText("3");
-    await expect(page.locator(test.info().project.name === "webgl" ? ".maplibregl-canvas" : ".plain-map")).toBeVisible();
+    await expect(page.locator(test.info().project.name === "webgl" ? ".maplibregl-canvas" : ".plain-map"))
+      .toBeVisible();
     await clickMap(page);
     await expect(page.locator(".row-wait")).toContainText("3 in line");
     await n.report("a", 47);
@@ -37,7 +38,7 @@ test("shortline.js keeps the server that it came from", async ({ page, watch, no
   await behindNginx(n.url, async (base) => {
     watch.forgive(/favicon/);
     await open(page, watch, `${base}/healthz`);
-    const regions = [n.url, "https://eu.test"].map((url) => ({ url })); // as an older release tells them
+    const regions = [n.url, "https://eu.test"].map((url) => ({ url })); // as an older release lists them
     await page.route("**/v1/route", (route) => route.fulfill({ json: { regions } }));
     const servers = await page.evaluate(`import("${base}/shortline.js").then(async ({ Shortline }) => {
       const client = new Shortline();

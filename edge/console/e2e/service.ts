@@ -1,4 +1,4 @@
-// Real processes of what is tested: `shortline serve` and `shortline planet`, driven as any program would.
+// Runs `shortline serve` and `shortline planet` as real processes, and drives them like any client.
 import { spawn, type ChildProcess } from "node:child_process";
 import { chmodSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -6,7 +6,7 @@ import { join, resolve } from "node:path";
 
 export const program = resolve("../../../bin/shortline-tested"); // make browser builds it
 
-/** Without settings of whoever runs the tests, which the program would take for its own. */
+/** The environment without the user's own settings, which the program would pick up. */
 export const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith("SHORTLINE_")));
 
 export interface Store {
@@ -29,13 +29,19 @@ export class Api {
   ) {}
 
   async ask(method: string, path: string, body?: string, type = "application/json"): Promise<any> {
-    const answer = await fetch(this.url + path, { method, body, headers: { Authorization: `Bearer ${this.key}`, ...(body === undefined ? {} : { "Content-Type": type }) } });
+    const answer = await fetch(this.url + path, {
+      method,
+      body,
+      headers: { Authorization: `Bearer ${this.key}`, ...(body === undefined ? {} : { "Content-Type": type }) },
+    });
     if (!answer.ok) throw new Error(`${method} ${path}: ${answer.status} ${await answer.text()}`);
     return answer.json();
   }
 
   async load(stores: Store[]): Promise<void> {
-    const { rejected } = await this.ask("POST", "/v1/stores:import", stores.map((s) => JSON.stringify(s)).join("\n"), "application/x-ndjson");
+    const { rejected } = await this.ask(
+      "POST", "/v1/stores:import", stores.map((s) => JSON.stringify(s)).join("\n"), "application/x-ndjson",
+    );
     if (rejected !== 0) throw new Error(`${rejected} of ${stores.length} stores were rejected`);
   }
 
@@ -43,13 +49,13 @@ export class Api {
     return this.say(id, { length });
   }
 
-  /** Whether the line of every store is known that is not closed. */
+  /** Whether every store that is not closed has a known line. */
   async allReported(): Promise<boolean> {
     const { wait_s, open }: { wait_s: (number | null)[]; open: (boolean | null)[] } = await this.ask("GET", "/v1/map");
     return open.length > 0 && wait_s.every((w, i) => w !== null || open[i] === false);
   }
 
-  /** What a store says of its line: see QueueBody at /docs. */
+  /** Sends a store's report. See QueueBody at /docs. */
   say(id: string, report: Record<string, unknown>): Promise<unknown> {
     return this.ask("POST", `/v1/stores/${id}/queue`, JSON.stringify(report));
   }
@@ -66,16 +72,20 @@ interface Running {
 async function run(command: string, folder: string, ...args: string[]): Promise<Running> {
   const dir = mkdtempSync(join(tmpdir(), "shortline-e2e-"));
   chmodSync(dir, 0o755); // the databases of a planet run as another user
-  const child = spawn(program, [command, folder, join(dir, "run"), ...args], { env, stdio: ["ignore", "pipe", "pipe"] });
+  const child = spawn(
+    program, [command, folder, join(dir, "run"), ...args], { env, stdio: ["ignore", "pipe", "pipe"] },
+  );
   const kill = () => child.kill("SIGTERM");
-  process.once("exit", kill); // when the tests are broken off
+  process.once("exit", kill); // if the tests are interrupted
   let said = "";
   child.stderr.on("data", (text) => (said = (said + text).slice(-20_000)));
   const ended = new Promise<string>((done) => {
     child.once("error", (e) => done(e.message));
     child.once("close", (code, signal) => done(`it ended with ${code ?? signal}`));
   });
-  const url = await Promise.race([readyLine(child), ended.then((how) => Promise.reject(new Error(`${program} ${command}: ${how}:\n${said}`)))]);
+  const url = await Promise.race([
+    readyLine(child), ended.then((how) => Promise.reject(new Error(`${program} ${command}: ${how}:\n${said}`))),
+  ]);
   return {
     url,
     dir: join(dir, "run"),
@@ -106,7 +116,9 @@ export interface Node extends Api {
 }
 
 export async function startNode(...args: string[]): Promise<Node> {
-  const { url, dir, end } = await run("serve", "--data", "--listen=127.0.0.1:0", "--admin-listen=127.0.0.1:0", "--live-drain=1s", ...args);
+  const { url, dir, end } = await run(
+    "serve", "--data", "--listen=127.0.0.1:0", "--admin-listen=127.0.0.1:0", "--live-drain=1s", ...args,
+  );
   return Object.assign(new Api(url, readFileSync(join(dir, "admin.key"), "utf8").trim()), { end });
 }
 
@@ -133,7 +145,8 @@ export interface Planet {
 
 export async function startPlanet(...args: string[]): Promise<Planet> {
   const { url, dir, end } = await run("planet", "--dir", ...args);
-  const state = (): { admin_key: string; primary: string; regions: RegionState[] } => JSON.parse(readFileSync(join(dir, "planet.json"), "utf8"));
+  const state = (): { admin_key: string; primary: string; regions: RegionState[] } =>
+    JSON.parse(readFileSync(join(dir, "planet.json"), "utf8"));
   const region = (name: string) => state().regions.find((r) => r.name === name)!;
   const { admin_key: key, regions } = state();
   return {
@@ -144,8 +157,10 @@ export async function startPlanet(...args: string[]): Promise<Planet> {
     primary: () => state().primary,
     kill: (name) => {
       const r = region(name);
-      // The agent first, which would start its database again.
-      for (const { pid } of [r.agent, r.postgres, ...r.nodes, ...r.redis]) if (pid !== null) process.kill(pid, "SIGKILL");
+      // Kill the agent first, or it would restart its database.
+      for (const { pid } of [r.agent, r.postgres, ...r.nodes, ...r.redis]) {
+        if (pid !== null) process.kill(pid, "SIGKILL");
+      }
     },
     end,
   };

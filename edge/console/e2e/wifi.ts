@@ -58,7 +58,8 @@ export class Wifi {
     this.log.push(`${url} ${headers.referer ?? ""}`);
     if (!url.startsWith(prefix)) return void res.writeHead(404).end();
     if (this.dropsIdempotencyKeys) delete headers["idempotency-key"];
-    headers["x-forwarded-for"] = "192.0.2.1"; // else the node tells its own address, and pages go around this network
+    // Otherwise the node advertises its own address, and pages bypass this network.
+    headers["x-forwarded-for"] = "192.0.2.1";
     const path = url.slice(prefix.length);
     const edit = (path === "/" || path.startsWith("/till")) && this.edit;
     if (edit) for (const name of ["accept-encoding", "if-none-match"]) delete headers[name];

@@ -1,4 +1,4 @@
-// Builds what makes the people's page and the till apps: a service worker and a manifest for each.
+// Builds a service worker and a manifest each for the people's page and the till, to make them installable.
 import { build, type Plugin, type Rolldown } from "vite";
 
 export function apps(): Plugin {

@@ -13,7 +13,9 @@ const codes = new Map(atlas.map(({ id, properties }) => [properties.name, id && 
 const simple = simplify(presimplify(read("../src/map/countries.json")), bend);
 
 // Every country keeps at least its first island, for its label.
-const firstRings = new Set(simple.objects.countries.geometries.map((g) => (g.type === "Polygon" ? g.arcs : g.arcs[0])[0]));
+const firstRings = new Set(
+  simple.objects.countries.geometries.map((g) => (g.type === "Polygon" ? g.arcs : g.arcs[0])[0]),
+);
 const large = filterAttachedWeight(simple, island);
 const out = quantize(filter(simple, (ring, interior) => firstRings.has(ring) || large(ring, interior)), 4000);
 for (const { properties } of out.objects.countries.geometries) properties.code = codes.get(properties.name);

@@ -1,5 +1,5 @@
-// pack DIR makes a built folder what the node embeds: every file gzipped where that makes it smaller (the plain one is left
-// out; the node unpacks it for the few clients that want it so), and the hash of the sources that it was built from.
+// pack DIR prepares a built folder for embedding. It replaces each file with a gzipped copy if that is smaller. The
+// node unpacks it for the few clients that need that. It also writes the hash of the build's sources.
 import { readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import { gzipSync } from "node:zlib";

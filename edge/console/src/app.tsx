@@ -73,7 +73,7 @@ function useMap(wanted: boolean) {
   return { host, map, failed };
 }
 
-/** Keeps a view that throws from taking the page with it. */
+/** Stops an exception in one view from breaking the whole page. */
 function Guard({ name, children }: { name: string; children: ComponentChildren }) {
   const { say } = useVoice();
   const [broken, again] = useErrorBoundary((e: Error) => console.error(`the view ${name}:`, e));

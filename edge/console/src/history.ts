@@ -1,7 +1,7 @@
 // The page's address, "#view/rest", and the browser's history.
 import { useLayoutEffect, useState } from "preact/hooks";
 
-/** `state` stays with the entry through Back and reload, but is no part of a link. */
+/** `state` stays with the entry through Back and reload, but is not part of a link. */
 export function navigate(hash: string, how: "push" | "replace", state: unknown = null): void {
   history[`${how}State`](state, "", hash);
   dispatchEvent(new PopStateEvent("popstate", { state }));

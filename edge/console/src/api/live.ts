@@ -1,9 +1,9 @@
-// Live queues for all parts of the page, over one connection that goes from region to region.
+// Live queues for all parts of the page, over one connection that fails over between regions.
 import { useEffect, useRef } from "preact/hooks";
 import type { LiveFeed, Queue } from "/shortline.js";
 import { answered, probe, service } from "./service";
 
-/** What a node lets one connection follow. */
+/** The most stores that a node lets one connection follow. */
 export const mostFollowed = 1000;
 
 type Tell = (queue: Queue) => void;
@@ -19,15 +19,17 @@ let feed: LiveFeed | null = null;
 let following = "";
 let timer = 0;
 
-/** Changes what is followed a little later, so that several changes are one. The old feed stays until the new one has begun. */
+/** Updates the subscription after a short delay, to batch changes. The old feed stays until the new one has started. */
 function later(): void {
   clearTimeout(timer);
   timer = window.setTimeout(connect, 200);
 }
 
 function connect(): void {
-  // The first to ask are the stores that people look at; the dots of the map come last and may not all find room.
-  const ids = [...new Set([...followers].sort((a, b) => a.ids.length - b.ids.length).flatMap((f) => f.ids))].slice(0, mostFollowed).sort();
+  // Short lists come first: they are the stores that people look at. The map's dots come last and may not all fit.
+  const ids = [...new Set([...followers].sort((a, b) => a.ids.length - b.ids.length).flatMap((f) => f.ids))]
+    .slice(0, mostFollowed)
+    .sort();
   const wanted = ids.join(" ");
   if (wanted === following) return;
   following = wanted;
@@ -64,7 +66,7 @@ function take(q: Queue): void {
   for (const f of followers) if (f.ids.includes(q.id)) f.tell(q);
 }
 
-/** Calls tell with each of the stores' queues, as it is and whenever it changes, until the component ends or the ids are others. */
+/** Calls tell with each store's current queue and every change, until the component unmounts or the ids change. */
 export function useLive(ids: string[], tell: Tell): void {
   const last = useRef(tell);
   last.current = tell;

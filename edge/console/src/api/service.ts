@@ -1,10 +1,10 @@
-// The service behind the page: one client that goes from region to region, and what is known of the connection.
+// The page's API client, which fails over between regions, and the state of its connection.
 import { useEffect, useState } from "preact/hooks";
 import { Shortline, ShortlineProblem } from "/shortline.js";
 
 const keyItem = "shortline.key";
 
-/** The API key that was typed in, for as long as the browser's tab is open. */
+/** The API key that was typed in. It is kept until the tab is closed. */
 function storedKey(): string {
   try {
     return sessionStorage.getItem(keyItem) ?? "";
@@ -14,16 +14,23 @@ function storedKey(): string {
 }
 
 /**
- * The client of all views. A call that fails in one region is asked in the next one of GET /v1/route.
- * `service.server` is the base URL that the page came from, with the path of a proxy.
+ * The client of all views. A call that fails in one region is retried in the next region of GET /v1/route.
+ * `service.server` is the base URL that the page came from, including a proxy's path.
  */
 export const service = new Shortline({ timeout: 5_000, key: storedKey() });
 
 export { ShortlineProblem };
 
-/** How the page stands with the service. */
+/** The state of the page's connection to the service. */
 export interface Connection {
-  /** connecting: no answer yet; online; elsewhere: another region than that of the page answers; locked: it asks for a key; lost: none does; offline: no network. */
+  /**
+   * - connecting: there is no response yet.
+   * - online: the page's own region answers.
+   * - elsewhere: another region answers.
+   * - locked: the service asks for a key.
+   * - lost: no region answers.
+   * - offline: there is no network.
+   */
   state: "connecting" | "online" | "elsewhere" | "locked" | "lost" | "offline";
   /** The region that answered last. */
   region: string;
@@ -61,8 +68,8 @@ export function unanswered(reason: string): void {
 }
 
 /**
- * Reads from the service, wherever it can be answered.
- * @throws ShortlineProblem where the service says no; another Error where no region can be reached.
+ * Reads from any region that can answer.
+ * @throws ShortlineProblem if the service refuses, or another Error if no region is reachable.
  */
 export async function read<T>(path: string): Promise<T> {
   try {
@@ -71,7 +78,8 @@ export async function read<T>(path: string): Promise<T> {
     return answer;
   } catch (e) {
     if (e instanceof ShortlineProblem && e.status === 401) become({ state: "locked", reason: e.message });
-    else if (e instanceof ShortlineProblem && (!e.passing || e.status === 500)) answered(service.region || connection.region, service.from); // this one call does not work
+    else if (e instanceof ShortlineProblem && (!e.passing || e.status === 500))
+      answered(service.region || connection.region, service.from); // only this call fails
     else unanswered(e instanceof ShortlineProblem ? e.message : "no region can be reached");
     throw e instanceof ShortlineProblem ? e : new Error("There is no connection.", { cause: e });
   }
@@ -92,14 +100,14 @@ function whole<T>(answer: T | null): T {
 /** Finds out at once whether the service answers. */
 export const probe = (): void => void read("/v1/route").catch(() => undefined);
 
-/** Uses a key from now on; an empty one forgets it. Views that wait for it are told by the connection. */
+/** Sets the key, or forgets it if it is empty. Waiting views learn of it through the connection's state. */
 export function setKey(key: string): void {
   service.key = key;
   try {
     if (key) sessionStorage.setItem(keyItem, key);
     else sessionStorage.removeItem(keyItem);
   } catch {
-    // storage may be forbidden; then it lasts as long as the page
+    // Storage may be forbidden. Then the key lasts as long as the page.
   }
   become({ state: "connecting", reason: "" });
   for (const poller of pollers) poller.again();
@@ -112,7 +120,7 @@ window.addEventListener("visibilitychange", () => pollers.forEach((poller) => po
 window.addEventListener("offline", () => unanswered("this device has no network"));
 window.addEventListener("online", probe);
 
-// Where else to go must be known before the region of the page goes away.
+// Learns the other regions. They must be known before the page's region fails.
 async function learnRoute(): Promise<void> {
   if ((await service.route()).length > 0 && connection.state !== "online") answered(service.region, service.from);
 }
@@ -129,7 +137,7 @@ export function useConnection(): Connection {
   return value;
 }
 
-/** What a read that is repeated has brought: the newest value stays while a later read fails. */
+/** The result of polling. The last value stays if a later read fails. */
 export interface Polled<T> {
   value: T | null;
   error: Error | null;
@@ -137,12 +145,12 @@ export interface Polled<T> {
   again: () => void;
 }
 
-/** Seconds until a read is tried again that failed for a passing reason. */
+/** Seconds until a read is retried after a temporary failure. */
 const retryAfter = 5;
 
 /**
- * Reads path now and every `seconds` (0: once) while the page is visible; null reads nothing.
- * With a `load` of its own, path is only the name of what that loads.
+ * Reads path now, and then every `seconds` (0: once) while the page is visible. A null path reads nothing. With a
+ * custom `load`, path is only a key for what that loads.
  */
 export function usePoll<T>(path: string | null, seconds: number, load: (path: string) => Promise<T> = read): Polled<T> {
   const [state, set] = useState({ path, value: null as T | null, error: null as Error | null });

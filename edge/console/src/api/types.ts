@@ -1,4 +1,4 @@
-// What the API answers, as far as the console reads it. The whole is at /openapi.json.
+// The parts of the API's responses that the console reads. /openapi.json describes them in full.
 
 export interface Place {
   lat: number;
@@ -10,11 +10,11 @@ export interface LastReport {
   length: number;
   updated_at: string;
   age_s: number;
-  /** Where a wait was reported and not a length. */
+  /** Present if a wait was reported instead of a length. */
   reported_wait_s?: number;
 }
 
-/** The last report, and what to expect now. Nodes of older releases tell neither the low end nor the basis. */
+/** The last report, and what to expect now. Nodes of older releases send neither the low bound nor the basis. */
 export interface NearbyQueue extends LastReport {
   wait_s: number;
   wait_low_s?: number;
@@ -40,7 +40,7 @@ export interface NearbyStore extends Place {
   open: boolean | null;
   opens_at?: string | null;
   closes_at?: string | null;
-  /** null: nothing can be said now */
+  /** null: there is no current estimate */
   queue: NearbyQueue | null;
   last_report?: LastReport;
 }
@@ -75,7 +75,7 @@ export interface WeekHour {
   mean_length: number | null;
   mean_wait_s: number | null;
   p90_wait_s: number | null;
-  /** Usually: a closed store has no line, whatever it reports. */
+  /** Whether the store is usually open. A closed store has no line, whatever it reports. */
   open?: boolean | null;
 }
 
@@ -162,17 +162,21 @@ export interface MapStores {
   lat: number[];
   lng: number[];
   wait_s: (number | null)[];
-  /** Whether the wait rests on what is usual alone. */
+  /** Whether the wait is based only on what is usual. */
   usual?: boolean[];
   open: (boolean | null)[];
 }
 
-/** GET /v1/heatmap, as far as it is read. */
+/** The parts of GET /v1/heatmap that the console reads. */
 export interface Heatmap {
-  features: { id: string; geometry: { coordinates: [number, number][][] }; properties: { stores: number; mean_wait_s: number | null } }[];
+  features: {
+    id: string;
+    geometry: { coordinates: [number, number][][] };
+    properties: { stores: number; mean_wait_s: number | null };
+  }[];
 }
 
-// What operators are told at /admin/v1/. Times are RFC 3339.
+// Responses of /admin/v1/. Times are RFC 3339.
 
 export interface Blocker {
   rule: string;
@@ -187,7 +191,7 @@ export interface Mark {
 }
 
 export interface Operation {
-  /** reinstate: a new epoch at the same primary, after another operation was called off or the control state restored. */
+  /** reinstate starts a new epoch at the same primary, after an operation was aborted or the control state restored. */
   kind: "switchover" | "failover" | "reinstate";
   epoch: number;
   from: string;
@@ -211,7 +215,14 @@ export interface ClusterRegion {
   why?: string;
   /** It confirms writes. */
   sync: boolean;
-  database?: { role: string; upstream?: string; streaming?: boolean; fenced?: boolean; rejoin?: { step: string; done_bytes?: number; total_bytes?: number }; err?: string };
+  database?: {
+    role: string;
+    upstream?: string;
+    streaming?: boolean;
+    fenced?: boolean;
+    rejoin?: { step: string; done_bytes?: number; total_bytes?: number };
+    err?: string;
+  };
   /** Seconds for which its agent has not answered. */
   silent_s: number;
   err?: string;
@@ -232,7 +243,9 @@ export interface Cluster {
   last_automatic?: { epoch: number; from: string; to: string; at: string; acknowledged?: { by: string; at: string } };
   /** Seconds since the primary region's lease was renewed. */
   lease_age_s?: number;
-  risk?: { to?: string; bytes: number; writes: number; behind_bytes: number; pause_s: number; barred?: string; why?: string };
+  risk?: {
+    to?: string; bytes: number; writes: number; behind_bytes: number; pause_s: number; barred?: string; why?: string;
+  };
   blocked: Blocker[];
   regions: ClusterRegion[];
   at: string;
@@ -267,7 +280,7 @@ export interface Outcome {
     writes_at_risk: number;
     behind_bytes: number;
     steps: string[];
-    /** Share of what the other regions can bear. */
+    /** As a share of the other regions' capacity. */
     capacity_used?: number;
     durability_after: { mode: string; why?: string };
   };

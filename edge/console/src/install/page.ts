@@ -1,4 +1,4 @@
-// The page's side of being an app.
+// The page's part in running as an installed app.
 import { useEffect } from "preact/hooks";
 
 const ignore = () => {};

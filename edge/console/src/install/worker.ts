@@ -1,5 +1,5 @@
-// The service worker of the people's page. It caches the page and the files that the page names, and nothing else:
-// no answer of the API, no street tile, no other page. It knows no build, so it follows upgrades and rollbacks alike.
+// The service worker of the people's page. It caches only the page and the files that the page names: no API response,
+// street tile or other page. It is not tied to a build, so it follows both upgrades and rollbacks.
 import type { WorkerEvent, WorkerScope } from "./scope";
 
 declare const self: WorkerScope;

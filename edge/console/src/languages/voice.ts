@@ -52,13 +52,13 @@ export function voice(language: string, units: Units) {
     /** 0 is Monday. */
     weekday: (n: number, weekday: "short" | "long") => date((4 + n) * day, { weekday, timeZone: "UTC" }),
 
-    /** A past moment on this device's clock, with its date unless it is of today. */
+    /** A past time on this device's clock, with its date unless it is today. */
     moment(at: number): string {
       const today = new Date(at).toDateString() === new Date().toDateString();
       return date(at, today ? time : { ...time, day: "numeric", month: "short" });
     },
 
-    /** A coming RFC 3339 time on the clock that it is written in. The day is empty for today and for midnight. */
+    /** A future RFC 3339 time, in its own offset. The day is empty for today and for midnight. */
     coming(at: string): { day: string; time: string } {
       const wall = Date.parse(at.replace(/[+-]\d\d:\d\d$/, "Z"));
       const ahead = Math.floor((wall - 1) / day) - Math.floor((Date.now() + wall - Date.parse(at)) / day);

@@ -1,7 +1,8 @@
-// The colours of the map. Waits go from teal over yellow to red, which people with any colour vision tell apart by lightness.
+// The colours of the map. Waits go from teal through yellow to red. These differ in lightness, so people with any
+// colour vision can tell them apart.
 import type { Theme } from "../ui/theme";
 
-/** Wait in seconds and its colour; between them it is mixed. */
+/** Waits in seconds and their colours. Colours in between are interpolated. */
 export const waitStops: [number, string][] = [
   [0, "#1fb5a3"],
   [150, "#9acb55"],

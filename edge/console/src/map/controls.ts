@@ -1,4 +1,4 @@
-// What lies on the map: the zoom buttons, the scale and the credits.
+// The map's overlays: the zoom buttons, the scale and the credits.
 import { speak } from "../languages";
 import { metresPerPixel, type Camera } from "./camera";
 import type { ArchiveInfo } from "./streets/archive";

@@ -4,8 +4,8 @@ import type { Place } from "../api/types";
 const rad = Math.PI / 180;
 
 /**
- * Points along a bow from a to b that is flat on the map: a great circle would leave it near the poles. Longitudes go on past 180 instead
- * of jumping, so that it can be drawn as one line.
+ * Points along an arc from a to b, computed on the flat map. A great circle would leave the map near the poles.
+ * Longitudes continue past 180 without wrapping, so that the arc can be drawn as one line.
  */
 export function bow(a: Place, b: Place, steps = 32): [lng: number, lat: number][] {
   const from: [number, number] = [a.lng, mercator(a.lat)];
@@ -20,14 +20,17 @@ export function bow(a: Place, b: Place, steps = 32): [lng: number, lat: number][
   });
 }
 
-/** The points of a circle on the map, from its north; it is for radii of towns, not of continents. */
+/** The points of a circle on the map, starting at the north. It suits the radius of a town, not of a continent. */
 export function circle(at: Place, metres: number, steps = 96): [lng: number, lat: number][] {
   const [dy, dx] = [metres / 111_195, metres / 111_195 / Math.cos(Math.min(85, Math.abs(at.lat)) * rad)];
-  return Array.from({ length: steps + 1 }, (_, i) => [at.lng + dx * Math.sin((i / steps) * 360 * rad), at.lat + dy * Math.cos((i / steps) * 360 * rad)]);
+  return Array.from({ length: steps + 1 }, (_, i) => [
+    at.lng + dx * Math.sin((i / steps) * 360 * rad), at.lat + dy * Math.cos((i / steps) * 360 * rad),
+  ]);
 }
 
 /** The height of a latitude on the map, in degrees of longitude. */
-const mercator = (lat: number): number => Math.log(Math.tan(Math.PI / 4 + (Math.max(-85, Math.min(85, lat)) * rad) / 2)) / rad;
+const mercator = (lat: number): number =>
+  Math.log(Math.tan(Math.PI / 4 + (Math.max(-85, Math.min(85, lat)) * rad) / 2)) / rad;
 
 /** The longitude between -180 and 180. */
 export const wrap = (lng: number): number => ((((lng + 180) % 360) + 360) % 360) - 180;

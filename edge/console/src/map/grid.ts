@@ -5,7 +5,7 @@ import { shadeAt, unknown, type Stores } from "./world";
 
 export interface Cluster extends Point {
   count: number;
-  /** The mean wait of those that have reported, or what shade() says of the only one. */
+  /** The mean wait of the stores that have reported, or shade() of a single store. */
   shade: number;
   /** Indexes of its stores. */
   members: number[];

@@ -27,7 +27,9 @@ export const readCities = (file: CitiesFile): City[] =>
 export function readLand(topology: LandFile): Land {
   const countries = feature(topology, topology.objects.countries) as Land["countries"];
   for (const { geometry: g } of countries.features) {
-    g.coordinates = (g.type === "Polygon" ? g.coordinates.map(whole) : g.coordinates.map((polygon) => polygon.map(whole))) as typeof g.coordinates;
+    g.coordinates = (
+      g.type === "Polygon" ? g.coordinates.map(whole) : g.coordinates.map((polygon) => polygon.map(whole))
+    ) as typeof g.coordinates;
   }
   const borders = mesh(topology, topology.objects.countries as never, (a, b) => a !== b);
   borders.coordinates = borders.coordinates.map(unbroken);
@@ -44,13 +46,13 @@ export function countryNames(land: Land | null, language: string): Label[] {
   return (land?.labels ?? []).map((l) => ({ ...l, name: (l.code && names.of(l.code)) || l.name }));
 }
 
-/** A line whose longitudes go on past 180 degrees instead of jumping to the other side. */
+/** Unwraps a line's longitudes, so that they continue past 180 degrees without a jump. */
 function unbroken(line: Position[]): Position[] {
   let last = line[0][0];
   return line.map(([lng, lat]) => [(last = lng + 360 * Math.round((last - lng) / 360)), lat]);
 }
 
-/** unbroken for the outline of an area; one that goes around a pole is closed there. */
+/** Like unbroken, for the outline of an area. An outline around a pole is closed at the pole. */
 function whole(ring: Position[]): Position[] {
   const out = unbroken(ring);
   const [first, last] = [out[0], out[out.length - 1]];

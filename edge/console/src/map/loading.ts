@@ -6,7 +6,7 @@ import outlineURL from "./outline.json?url";
 import { Archive, type ArchiveInfo } from "./streets/archive";
 import type { Scene } from "./surface";
 
-/** Fills the scene. Street tiles in view come before each further step; `tiles` resolves when none is missing. */
+/** Fills the scene. Street tiles in view load before each further step. `tiles` resolves when none is missing. */
 export async function loadScene(change: (c: Partial<Scene>) => void, tiles: () => Promise<void>, end: AbortSignal) {
   const retries: Promise<void>[] = [];
   async function step<T>(url: string, read: (json: T) => Partial<Scene>) {

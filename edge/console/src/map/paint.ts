@@ -18,7 +18,7 @@ export interface Sheet {
 
 export const font = (pixels: number): string => `${Math.round(pixels)}px system-ui, sans-serif`;
 
-/** Writes text with a halo, unless it would cover a rectangle in `taken`. Adds its own, and tells whether it wrote. */
+/** Draws text with a halo and adds its rectangle to `taken`. It returns false if the text would cover one there. */
 export function write({ ctx, scene }: Sheet, taken: Rect[], text: string, at: Point, ink: string, angle = 0): boolean {
   const length = ctx.measureText(text).width;
   const [width, height] = [Math.abs(Math.cos(angle)) * length + 18, Math.abs(Math.sin(angle)) * length + 18];
@@ -54,7 +54,7 @@ function paths(land: Land) {
 
 export function paintLand({ ctx, camera, scene }: Sheet): void {
   const c = palettes[scene.theme];
-  // From near, the outline would put harbour towns into the sea. Everything is land until the real coast has come.
+  // At high zoom, the coarse outline would put harbour towns in the sea. So all is land until the real coast loads.
   const near = camera.zoom > 7;
   const land = camera.zoom < 3 ? scene.outline : (scene.land ?? (near ? null : scene.outline));
   ctx.fillStyle = near && !land ? c.land : c.sea;
@@ -72,7 +72,7 @@ export function paintLand({ ctx, camera, scene }: Sheet): void {
   }
 }
 
-/** Names the largest countries that find room, or from nearer the largest cities. */
+/** Labels the largest countries that fit, or the largest cities at a higher zoom. */
 export function paintNames(sheet: Sheet): void {
   const { ctx, camera, scene } = sheet;
   const c = palettes[scene.theme];

@@ -12,7 +12,7 @@ export class Pins {
   private readonly layers = new Map<string, Marker[]>();
   private readonly sizes = new ResizeObserver(() => this.arrange());
   private markers: Marker[] = [];
-  /** For each label that stepped aside: how far, and where its thread ends, both from its place. */
+  /** For each moved label: its shift and the end of its thread, both relative to its place. */
   private moved = new Map<Marker, { shift: Point; end: Point }>();
 
   constructor(private readonly host: HTMLElement, private readonly camera: () => Camera) {

@@ -54,13 +54,13 @@ export interface Ledger {
   batch?: Batch;
   /** Taps that have never left the device, oldest first. */
   waiting: Tap[];
-  /** Counts the answers taken, so that a slow answer in one tab cannot replace a newer one of another. */
+  /** Counts the accepted responses, so that a slow response in one tab cannot replace a newer one from another. */
   turn: number;
   /** The time given to the last tap of the last batch. */
   dated: number;
   /** A request has failed since the till last had everything sent. */
   offline: boolean;
-  /** Taps that the service skipped, until somebody has read so. */
+  /** Taps that the service skipped. They are counted until somebody has read the notice. */
   skipped: number;
   last?: { tap: Tap; before: Line; after: Line };
   /** The report for which "Still 5?" was dismissed. */
@@ -174,7 +174,7 @@ function date(tap: Tap, l: Ledger, now: number): number {
   return possible.length > 0 ? Math.max(earliest, Math.min(...possible)) : earliest;
 }
 
-/** Takes the answer to a request that was made of `asked`. It returns false if another tab has moved on since. */
+/** Applies the response to a request built from `asked`. It returns false if another tab has moved on since. */
 export function settle(l: Ledger, asked: Ledger, answer: Answer, token: string, clock: number): boolean {
   if (l.turn !== asked.turn || l.batch?.id !== asked.batch?.id) return false;
   l.turn++;

@@ -28,7 +28,7 @@ export function Page({ till, newKey, lacks }: PageProps) {
   const title = say("till.title") + (name ? ` · ${name}` : "");
   useEffect(() => void (document.title = title), [title]);
   const refusal = till ? refusals[till.outcome] : "till.no_code";
-  const inUse = Boolean(till?.ledger.dated); // from then on, what the browser lacks makes room for the buttons
+  const inUse = Boolean(till?.ledger.dated); // once in use, browser warnings make room for the buttons
   const notes = inUse ? [] : [...lacks];
   if (till && !refusal && newKey && till.ledger.keys[0] !== newKey) notes.push("till.earlier_code");
   if (till && !refusal && afterHours(till.ledger)) notes.push("till.after_hours");

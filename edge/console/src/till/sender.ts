@@ -97,7 +97,7 @@ async function ask(server: string, key: string, l: Ledger): Promise<Reply> {
   }
   if (response.status === 401) return { outcome: "revoked" };
   if (response.status === 403) return { outcome: "foreign" };
-  // A node of an older release answers 404 too, but of the path.
+  // A node of an older release also answers 404, because it does not know the path.
   if (response.status === 404 && body.detail.startsWith(`store ${l.store}`)) return { outcome: "missing" };
   if (response.status === 409 && l.token) return ask(server, key, { ...l, token: "" });
   throw new Error(`${server} answered ${response.status}`);

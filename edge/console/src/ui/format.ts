@@ -24,10 +24,11 @@ export function lag(seconds: number): string {
   return seconds < 1 ? `${Math.round(seconds * 1000)} ms` : `${seconds.toFixed(1)} s`;
 }
 
-/** The time of day in a zone, "9:05"; in that of this device where the zone is not known. */
+/** The time of day in a zone: "9:05". It uses the device's zone if the zone is unknown. */
 export function clock(at: Date, zone?: string): string {
   const options: Intl.DateTimeFormatOptions = { hour: "2-digit", minute: "2-digit", hourCycle: "h23" };
-  const say = (timeZone?: string) => new Intl.DateTimeFormat("en", { ...options, timeZone }).format(at).replace(/^0/, "");
+  const say = (timeZone?: string) =>
+    new Intl.DateTimeFormat("en", { ...options, timeZone }).format(at).replace(/^0/, "");
   try {
     return say(zone);
   } catch {
@@ -48,4 +49,6 @@ export function bytes(n: number): string {
 
 /** A date and time of this device: "30 Nov, 14:02:07". */
 export const moment = (at: string): string =>
-  new Intl.DateTimeFormat("en", { day: "numeric", month: "short", hour: "2-digit", minute: "2-digit", second: "2-digit", hourCycle: "h23" }).format(new Date(at));
+  new Intl.DateTimeFormat("en", {
+    day: "numeric", month: "short", hour: "2-digit", minute: "2-digit", second: "2-digit", hourCycle: "h23",
+  }).format(new Date(at));

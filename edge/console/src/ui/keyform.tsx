@@ -4,7 +4,9 @@ import { setKey } from "../api/service";
 import { useVoice } from "../languages/voice";
 
 /** Asks for an API key, which is kept until the browser's tab is closed. */
-export function KeyForm({ title, children, onKey }: { title: string; children?: ComponentChildren; onKey?: (key: string) => void }) {
+export function KeyForm({ title, children, onKey }: {
+  title: string; children?: ComponentChildren; onKey?: (key: string) => void;
+}) {
   const { say } = useVoice();
   const [key, set] = useState("");
   const submit = (e: Event) => {
@@ -21,7 +23,15 @@ export function KeyForm({ title, children, onKey }: { title: string; children?: 
         {say("page.key")}
       </label>
       <div class="keyform-row">
-        <input id="api-key" type="password" autocomplete="off" spellcheck={false} placeholder="sl_…" value={key} onInput={(e) => set(e.currentTarget.value)} />
+        <input
+          id="api-key"
+          type="password"
+          autocomplete="off"
+          spellcheck={false}
+          placeholder="sl_…"
+          value={key}
+          onInput={(e) => set(e.currentTarget.value)}
+        />
         <button type="submit" class="button primary">
           {say("page.use_key")}
         </button>

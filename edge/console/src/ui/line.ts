@@ -1,4 +1,4 @@
-// A store's line in words. What is old looks old, what is unknown never looks short, and a closed store has no line.
+// A store's line in words. Old reports look old, unknown lines never look short, and a closed store has no line.
 import type { Line } from "../api/line";
 import type { Voice } from "../languages/voice";
 
@@ -9,7 +9,7 @@ export interface Words {
   brief: string;
   /** What to expect. */
   wait: string;
-  /** What that rests on, or what else there is to know. */
+  /** The basis of the wait, or other useful information. */
   why: string;
   /** Both as one sentence. */
   full: string;
@@ -66,7 +66,7 @@ export function opening(v: Voice, l: Line): string {
 
 const ageOf = (at: string): number => (Date.now() - Date.parse(at)) / 1000;
 
-/** "7 in line", "7 in line 4 min ago"; for a store that counts nobody, when it told the wait. */
+/** "7 in line", "7 in line 4 min ago". If the store reports waits instead, it says when the report came. */
 function report(v: Voice, { report }: Line): string {
   if (!report) return v.say("line.no_report");
   const age = ageOf(report.at);

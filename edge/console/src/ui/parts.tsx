@@ -5,7 +5,10 @@ export function Brand() {
   return (
     <a class="brand" href="#people" aria-label="Shortline">
       <svg viewBox="0 0 32 32" width="26" height="26" aria-hidden="true">
-        <path d="M16 2C10 2 5 6.800 5 12.700 5 20.500 16 30 16 30s11-9.500 11-17.300C27 6.800 22 2 16 2z" fill="currentColor" />
+        <path
+          d="M16 2C10 2 5 6.800 5 12.700 5 20.500 16 30 16 30s11-9.500 11-17.300C27 6.800 22 2 16 2z"
+          fill="currentColor"
+        />
         <g fill="var(--paper)">
           <circle cx="10.500" cy="13" r="2.600" />
           <circle cx="17" cy="13" r="2" opacity=".8" />
@@ -31,8 +34,10 @@ interface Action {
   run: () => void;
 }
 
-/** A box that says what is going on: nothing there, something wrong, something to know. */
-export function Notice(props: { kind: "empty" | "error" | "info" | "warning"; title: string; action?: Action; children?: ComponentChildren }) {
+/** A box with a message: an empty state, an error, a warning or information. */
+export function Notice(props: {
+  kind: "empty" | "error" | "info" | "warning"; title: string; action?: Action; children?: ComponentChildren;
+}) {
   return (
     <div class={`notice ${props.kind}`} role={props.kind === "error" ? "alert" : "note"}>
       <b>{props.title}</b>
@@ -46,12 +51,20 @@ export function Notice(props: { kind: "empty" | "error" | "info" | "warning"; ti
   );
 }
 
-/** A choice of one out of few, as a row of buttons. */
-export function Segmented<T extends string>(props: { label: string; options: { value: T; label: string; title?: string }[]; value: T; onChange: (value: T) => void }) {
+/** A row of buttons for choosing one of a few options. */
+export function Segmented<T extends string>(props: {
+  label: string; options: { value: T; label: string; title?: string }[]; value: T; onChange: (value: T) => void;
+}) {
   return (
     <div class="segmented" role="group" aria-label={props.label}>
       {props.options.map((o) => (
-        <button type="button" key={o.value} title={o.title} aria-pressed={o.value === props.value} onClick={() => props.onChange(o.value)}>
+        <button
+          type="button"
+          key={o.value}
+          title={o.title}
+          aria-pressed={o.value === props.value}
+          onClick={() => props.onChange(o.value)}
+        >
           {o.label}
         </button>
       ))}
@@ -59,7 +72,7 @@ export function Segmented<T extends string>(props: { label: string; options: { v
   );
 }
 
-/** A number with what it counts. */
+/** A number with its label. */
 export function Figure({ value, label, title }: { value: ComponentChildren; label: string; title?: string }) {
   return (
     <div class="figure" title={title}>

@@ -1,4 +1,4 @@
-// Light or dark: as the system says, until somebody chooses.
+// The light or dark theme. It follows the system until the user chooses.
 import { useEffect, useState } from "preact/hooks";
 
 export type Choice = "auto" | "light" | "dark";
@@ -36,7 +36,7 @@ export function choose(c: Choice): void {
   applyTheme();
 }
 
-/** Puts the theme on the page and tells those who draw by themselves. */
+/** Applies the theme to the page, and notifies the parts that draw themselves. */
 export function applyTheme(): void {
   document.documentElement.dataset.theme = theme();
   for (const tell of listeners) tell();

@@ -2,10 +2,10 @@
 import type { FunctionComponent } from "preact";
 import type { WorldMap } from "../map/world";
 
-/** What a view gets. It draws its panel, and puts on the map what it has to show; what it put there it takes away when it ends. */
+/** The props of a view. A view draws its panel and adds its items to the map. It removes them when it unmounts. */
 export interface ViewProps {
   map: WorldMap;
-  /** The rest of the address after "#name/", for what a link to the view should keep. */
+  /** The rest of the address after "#name/". It holds the state that a link to the view should keep. */
   rest: string;
   /** Replaces it, without an entry in the browser's history. */
   setRest: (rest: string) => void;

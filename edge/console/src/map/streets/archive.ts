@@ -17,7 +17,7 @@ export interface ArchiveInfo {
 export const retryAfter = 3000;
 
 export class Archive {
-  /** The zoom from which streets are drawn. From farther away, an extract's tiles may lack all that is around it. */
+  /** The lowest zoom that draws streets. Below it, an extract's tiles may lack everything around the extract. */
   readonly from: number;
   private reader: PMTiles;
 

@@ -90,7 +90,9 @@ const rows: Row[] = [
 export function layers(schema: Schema): Layer[] {
   return rows.map(([what, draw, colour, from, size = [], until = 24]) => {
     const [source, ...kinds] = features[what][schema === "protomaps" ? 0 : 1].split(" ");
-    return { id: `${what}-${draw}-${colour}`, source, kinds, tunnels: colour === "kerb", draw, colour, size, from, until };
+    return {
+      id: `${what}-${draw}-${colour}`, source, kinds, tunnels: colour === "kerb", draw, colour, size, from, until,
+    };
   });
 }
 
@@ -98,8 +100,8 @@ export function layers(schema: Schema): Layer[] {
 export const afterLatin = "\u0370";
 
 /**
- * The properties to take a name from, best first, for a feature whose local name is Latin or is not.
- * Readers of Latin letters get those instead of a script that they may not know.
+ * The properties to take a name from, best first, for features with Latin and with other local names. Readers of a
+ * Latin script get a Latin name instead of a script that they may not know.
  */
 export function nameKeys(language: string): { latin: string[]; other: string[] } {
   const locale = new Intl.Locale(language).maximize();

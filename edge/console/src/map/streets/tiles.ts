@@ -12,7 +12,7 @@ export interface Square {
 }
 export type Tile = Square & { drawings: Drawing[] };
 
-/** Tiles in memory, beside those in view. */
+/** How many tiles stay in memory, besides those in view. */
 const spare = 32;
 /** The coarsest level that has side streets. */
 const sideStreets = 12;

@@ -77,7 +77,9 @@ export async function send<T>(method: string, path: string, body?: object): Prom
   const file = body instanceof Blob;
   const response = await fetch((service.from || service.server) + path, {
     method,
-    headers: { Authorization: `Bearer ${service.key}`, "Content-Type": `application/${file ? "octet-stream" : "json"}` },
+    headers: {
+      Authorization: `Bearer ${service.key}`, "Content-Type": `application/${file ? "octet-stream" : "json"}`,
+    },
     body: file ? body : JSON.stringify(body),
     signal: AbortSignal.timeout(file ? 600_000 : 60_000),
   }).catch(() => {

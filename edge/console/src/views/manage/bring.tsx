@@ -1,4 +1,4 @@
-// Brings a list of shops: choose a file, look at what was understood, then import it.
+// Imports a list of shops: choose a file, check the preview, then import it.
 import { useEffect, useMemo, useState } from "preact/hooks";
 import type { WorldMap } from "../../map/world";
 import { count } from "../../ui/format";
@@ -61,7 +61,7 @@ function queryOf({ sheet, columns }: Reading): string {
   return query.toString();
 }
 
-/** The last preview stays while the next is read, and when that fails, so that a choice can be taken back. */
+/** The last preview stays while the next one loads or if it fails, so that a choice can be undone. */
 function usePreview(copy: Promise<Blob>, query: string) {
   const [state, set] = useState<{ query?: string; preview?: Preview; error: Error | null }>({ error: null });
   useEffect(() => {

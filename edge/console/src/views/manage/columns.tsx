@@ -21,7 +21,7 @@ export function Columns({ preview, reading, onChange }: ReadingProps) {
   useLayoutEffect(() => {
     if (question) details.current!.open = true;
   }, [question]);
-  const sheets = useRef<string[]>([]); // a question names no sheets, and the way back must stay
+  const sheets = useRef<string[]>([]); // a question lists no sheets, so keep them for going back
   sheets.current = preview.sheets ?? sheets.current;
 
   const columns = [...new Set([...(preview.columns ?? ignored), ...Object.values(mapping)])].filter(Boolean);

@@ -43,7 +43,7 @@ export function Keys({ shop, now }: { shop: Shop; now: number }) {
                 {k.expires_at ? <b class="manage-warn"> · ends {date(k.expires_at)}</b> : null}
               </small>
             </p>
-            {/* The successor of a key that ends would end, too. */}
+            {/* The successor of an expiring key would expire too. */}
             {k.expires_at ? null : <Button off={task.busy} run={() => change(() => renew(k))}>Renew</Button>}
             <Button off={task.busy} run={() => change(() => revoke(k))}>Revoke</Button>
           </li>

@@ -25,7 +25,7 @@ export function Head({ title, back, children }: { title: string; back?: boolean;
   );
 }
 
-/** A button that keeps the focus while it is off. */
+/** A button that keeps the focus while it is disabled. */
 export function Button(props: { run: () => unknown; kind?: "primary"; off?: boolean; children: ComponentChildren }) {
   const { run, kind = "", off, children } = props;
   return (

@@ -5,7 +5,7 @@ import type { Lines, Shop } from "./api";
 export interface Row {
   shop: Shop;
   open: boolean | null;
-  /** null also where only the usual wait is known: comparing that with itself would look like good news. */
+  /** Also null if only the usual wait is known, because comparing that with itself would look like good news. */
   wait: number | null;
   /** The wait rests on a report that has begun to fade. */
   estimated: boolean;

@@ -1,4 +1,4 @@
-// What has to be settled before a code is shown: the address in it, and the language around it.
+// The choices needed before a code is shown: the address in it, and the language around it.
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import { usePoll } from "../../api/service";

@@ -1,4 +1,4 @@
-// The operator's side of the service, /admin/v1/: of the node that the page came from, or of another one while that is away.
+// Calls to /admin/v1/. They go to the node that served the page, or to another one while that is down.
 import { useEffect, useState } from "preact/hooks";
 import { service } from "../../api/service";
 import type { Blocker, Cluster, HistoryEntry, Outcome } from "../../api/types";
@@ -15,10 +15,10 @@ export function setKey(value: string): void {
 
 export const haveKey = (): boolean => key !== "";
 
-/** The admin port of a node says so in the page's address; there an operator at the same machine needs no key. */
+/** A node's admin port marks itself in the page's address. There, an operator on the same machine needs no key. */
 const atAdminPort = new URLSearchParams(location.search).has("admin");
 
-/** A refusal or fault of the operator's side: a problem of RFC 9457 with the rules that speak against it. */
+/** An error of the admin API: a problem (RFC 9457) with the rules that block the request. */
 export class AdminProblem extends Error {
   constructor(
     message: string,
@@ -29,7 +29,7 @@ export class AdminProblem extends Error {
     super(message);
   }
 
-  /** Whether a key, or another one, is needed. */
+  /** Whether a key is missing or was refused. */
   get locked(): boolean {
     return this.status === 401 || this.status === 403;
   }
@@ -39,9 +39,16 @@ async function once<T>(server: string, path: string, body?: object): Promise<T> 
   const headers: Record<string, string> = {};
   if (key) headers["Authorization"] = "Bearer " + key;
   if (body) headers["Content-Type"] = "application/json";
-  const response = await fetch(`${server}/admin/v1/${path}`, { method: body ? "POST" : "GET", headers, body: body && JSON.stringify(body), signal: AbortSignal.timeout(12_000) });
+  const response = await fetch(`${server}/admin/v1/${path}`, {
+    method: body ? "POST" : "GET", headers, body: body && JSON.stringify(body), signal: AbortSignal.timeout(12_000),
+  });
   const answer = await response.json().catch(() => null);
-  if (!response.ok) throw new AdminProblem(answer?.detail ?? answer?.title ?? `the service answered ${response.status}`, response.status, answer?.blockers ?? []);
+  if (!response.ok) {
+    throw new AdminProblem(
+      answer?.detail ?? answer?.title ?? `the service answered ${response.status}`, response.status,
+      answer?.blockers ?? [],
+    );
+  }
   return answer as T;
 }
 
@@ -58,39 +65,43 @@ async function look<T>(path: string): Promise<T> {
       return answer;
     } catch (e) {
       if (e instanceof AdminProblem) last = e;
-      // A node that answers "no" for now may have lost its leader; another one may know better.
+      // A node with a temporary error may have lost its leader, so another node may do better.
       if (e instanceof AdminProblem && e.status < 500) throw e;
     }
   }
   throw last;
 }
 
-export const explain = (region: string) => look<import("../../api/types").Explanation>(`regions/${encodeURIComponent(region)}/explain`);
+export const explain = (region: string) =>
+  look<import("../../api/types").Explanation>(`regions/${encodeURIComponent(region)}/explain`);
 
 /**
- * Asks for a verb, once: whoever does not hear the answer must look before asking again.
- * @throws AdminProblem with status 0 where it may or may not have been carried out.
+ * Sends a command once. If no response arrives, check the state before sending it again.
+ * @throws AdminProblem with status 0 if the outcome is unknown.
  */
 export async function act(path: string, body: object): Promise<Outcome> {
   try {
     return await once<Outcome>(good, path, body);
   } catch (e) {
     if (e instanceof AdminProblem) throw e;
-    throw new AdminProblem("The answer did not arrive, so this may or may not be under way. Look at the history below before you ask again.", 0);
+    throw new AdminProblem(
+      "The answer did not arrive, so this may or may not be under way. Look at the history below before you ask again.",
+      0,
+    );
   }
 }
 
 export interface Control {
   cluster: Cluster | null;
   history: HistoryEntry[];
-  /** Why the newest look failed; the older values stay. */
+  /** Why the last read failed. The older values stay. */
   error: AdminProblem | null;
   /** When the values were read. */
   at: number;
   again: () => void;
 }
 
-/** Follows the control plane, as soon as there is a key: every second, and four times a second while something is under way. */
+/** Polls the control plane once there is a key: every second, or four times a second during an operation. */
 export function useControl(): Control {
   const [state, set] = useState<Omit<Control, "again">>({ cluster: null, history: [], error: null, at: 0 });
   const [turn, setTurn] = useState(0);
@@ -102,7 +113,9 @@ export function useControl(): Control {
       if (!key && !atAdminPort) return set({ cluster: null, history: [], error: new AdminProblem("", 401), at: 0 });
       if (!document.hidden) {
         try {
-          const [cluster, h] = await Promise.all([look<Cluster>("cluster"), look<{ history: HistoryEntry[] }>("history")]);
+          const [cluster, h] = await Promise.all([
+            look<Cluster>("cluster"), look<{ history: HistoryEntry[] }>("history"),
+          ]);
           if (over) return;
           if (cluster.operation) pause = 250;
           set({ cluster, history: h.history, error: null, at: Date.now() });

@@ -25,7 +25,7 @@ export interface Flow {
   to: string;
 }
 
-/** Asks anew every 5 s, and at once when `on` changes. */
+/** Polls every 5 s, and at once when `on` changes. */
 export function useFlows(on: string): Flow[] {
   const [flows, set] = useState<Flow[]>([]);
   useEffect(() => {
@@ -33,7 +33,9 @@ export function useFlows(on: string): Flow[] {
     let timer = 0;
     const ask = async () => {
       if (!document.hidden) {
-        const answers = await Promise.all(cities.map((c) => read<Route>(`/v1/route?lat=${c.lat}&lng=${c.lng}`).catch(() => null)));
+        const answers = await Promise.all(
+          cities.map((c) => read<Route>(`/v1/route?lat=${c.lat}&lng=${c.lng}`).catch(() => null)),
+        );
         if (over) return;
         set(answers.flatMap((a, i) => (a?.regions[0] ? [{ from: cities[i], to: a.regions[0].name }] : [])));
       }

@@ -7,7 +7,7 @@ import { Shares } from "./progress";
 /** Whether an epoch began with it. */
 const begins = (e: HistoryEntry): boolean => ["switchover", "failover", "reinstate"].includes(e.event) && !!e.to;
 
-/** An epoch: from when to when its region held the lease. */
+/** An epoch: the period in which its region held the lease. */
 interface Reign {
   region: string;
   epoch: number;
@@ -15,15 +15,18 @@ interface Reign {
   to: number;
 }
 
-/** Who was primary from when to when, oldest first; as far back as the history goes. */
+/** The primaries and their periods, oldest first, as far back as the history goes. */
 function reigns(history: HistoryEntry[], cluster: Cluster): Reign[] {
   const oldest = history.at(-1);
   if (!oldest) return [];
   const now = Date.parse(cluster.at);
   const turns = history.filter(begins).reverse();
-  const out: Reign[] = [{ region: turns[0]?.from ?? cluster.primary, epoch: oldest.epoch, from: Date.parse(oldest.at), to: now }];
+  const out: Reign[] = [
+    { region: turns[0]?.from ?? cluster.primary, epoch: oldest.epoch, from: Date.parse(oldest.at), to: now },
+  ];
   for (const t of turns) {
-    const done = (step: string, otherwise: number) => Date.parse(t.steps?.find((m) => m.step === step)?.at ?? "") || otherwise;
+    const done = (step: string, otherwise: number) =>
+      Date.parse(t.steps?.find((m) => m.step === step)?.at ?? "") || otherwise;
     const from = done("primary", Date.parse(t.at));
     out.at(-1)!.to = done("lease", from);
     out.push({ region: t.to!, epoch: t.epoch, from, to: now });
@@ -31,7 +34,10 @@ function reigns(history: HistoryEntry[], cluster: Cluster): Reign[] {
   return out.filter((r) => r.to > r.from);
 }
 
-/** A line of time for each region, filled where it was primary, with the epoch's number on it or, where it is too short, before it. */
+/**
+ * A timeline for each region, with a bar where it was primary. The epoch's number is on the bar, or before it if the
+ * bar is too short.
+ */
 export function Epochs({ history, cluster }: { history: HistoryEntry[]; cluster: Cluster }) {
   const all = reigns(history, cluster);
   if (all.length === 0) return null;
@@ -41,7 +47,14 @@ export function Epochs({ history, cluster }: { history: HistoryEntry[]; cluster:
   return (
     <section aria-label="Epochs">
       <h2>Epochs: who was primary</h2>
-      <svg class="epochs" viewBox={`0 0 300 ${names.length * 18 + 14}`} role="img" aria-label={all.map((r) => `epoch ${r.epoch}: ${r.region} for ${duration((r.to - r.from) / 1000)}`).join(", then ")}>
+      <svg
+        class="epochs"
+        viewBox={`0 0 300 ${names.length * 18 + 14}`}
+        role="img"
+        aria-label={
+          all.map((r) => `epoch ${r.epoch}: ${r.region} for ${duration((r.to - r.from) / 1000)}`).join(", then ")
+        }
+      >
         {names.map((name, i) => {
           let free = 84; // where the line has room for a number
           return (
@@ -53,14 +66,17 @@ export function Epochs({ history, cluster }: { history: HistoryEntry[]; cluster:
               {all
                 .filter((r) => r.region === name)
                 .map((r) => {
-                  const [left, width, room] = [x(r.from), Math.max(1.5, x(r.to) - x(r.from)), 4 + 5.5 * String(r.epoch).length];
+                  const [left, width, room] = [
+                    x(r.from), Math.max(1.5, x(r.to) - x(r.from)), 4 + 5.5 * String(r.epoch).length,
+                  ];
                   const place = width >= room ? "on" : left - free >= room ? "before" : "";
                   free = left + width;
                   return (
                     <g key={r.epoch}>
                       <rect x={left} width={width} y={i * 18 + 3} height="12" rx="2">
                         <title>
-                          Epoch {r.epoch}: {name} held the lease from {moment(new Date(r.from).toISOString())} to {moment(new Date(r.to).toISOString())}
+                          Epoch {r.epoch}: {name} held the lease from {moment(new Date(r.from).toISOString())} to{" "}
+                          {moment(new Date(r.to).toISOString())}
                         </title>
                       </rect>
                       {place ? (
@@ -81,7 +97,10 @@ export function Epochs({ history, cluster }: { history: HistoryEntry[]; cluster:
           now
         </text>
       </svg>
-      <p class="soft small">In each epoch one region holds the lease, the right to acknowledge writes, and renews it all the time. The next epoch's is given out once it has ended.</p>
+      <p class="soft small">
+        In each epoch one region holds the lease, the right to acknowledge writes, and renews it all the time.
+        The next epoch's is given out once it has ended.
+      </p>
     </section>
   );
 }
@@ -109,12 +128,18 @@ export function History({ entries }: { entries: HistoryEntry[] }) {
 }
 
 function Entry({ entry: e }: { entry: HistoryEntry }) {
-  const what = e.from && e.to ? `${e.event}: ${e.from} → ${e.to}` : e.region || e.to ? `${e.event}: ${e.region || e.to}` : e.event;
+  const what = e.from && e.to ? `${e.event}: ${e.from} → ${e.to}`
+    : e.region || e.to ? `${e.event}: ${e.region || e.to}`
+    : e.event;
   return (
     <li class={e.event}>
       <div class="history-head">
         <b>{what}</b>
-        {e.pause_ms ? <span class="num">{e.pause_ms < 10_000 ? `${(e.pause_ms / 1000).toFixed(2)} s` : duration(e.pause_ms / 1000)} without writes</span> : null}
+        {e.pause_ms ? (
+          <span class="num">
+            {e.pause_ms < 10_000 ? `${(e.pause_ms / 1000).toFixed(2)} s` : duration(e.pause_ms / 1000)} without writes
+          </span>
+        ) : null}
       </div>
       <p class="soft small">
         {moment(e.at)} · epoch {e.epoch} · {e.automatic ? "by itself" : e.by}

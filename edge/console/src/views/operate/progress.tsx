@@ -34,8 +34,9 @@ const steps: Record<Operation["kind"], Steps> = {
 
 const inWords = new Map([...steps.failover, ...steps.switchover]);
 
-/** The steps of an operation; of a kind that a newer region knows and this page does not, those that are done. */
-const stepsOf = (op: Operation): Steps => (steps as Partial<typeof steps>)[op.kind] ?? (op.marks ?? []).map((m) => [m.step, inWords.get(m.step) ?? m.step]);
+/** The steps of an operation. For a kind that only a newer release knows, it lists the completed steps. */
+const stepsOf = (op: Operation): Steps =>
+  (steps as Partial<typeof steps>)[op.kind] ?? (op.marks ?? []).map((m) => [m.step, inWords.get(m.step) ?? m.step]);
 
 export function UnderWay({ operation: op }: { operation: Operation }) {
   const marks = new Map((op.marks ?? []).map((m) => [m.step, m]));
@@ -44,7 +45,11 @@ export function UnderWay({ operation: op }: { operation: Operation }) {
   return (
     <section class="under-way" aria-live="polite">
       <h2>
-        {op.kind === "reinstate" ? `${op.target} is made primary again` : `${op.kind} from ${op.from} to ${op.target || op.to || "the region with the most"}`}
+        {
+          op.kind === "reinstate"
+            ? `${op.target} is made primary again`
+            : `${op.kind} from ${op.from} to ${op.target || op.to || "the region with the most"}`
+        }
       </h2>
       <p class="small">
         Epoch {op.epoch}, {op.automatic ? "by itself" : `by ${op.by}`}
@@ -65,14 +70,18 @@ export function UnderWay({ operation: op }: { operation: Operation }) {
   );
 }
 
-/** What a pause was made of, as a bar of its steps. */
+/** A bar that splits a pause into its steps. */
 export function Shares({ marks }: { marks: Mark[] }) {
   const total = marks.reduce((sum, m) => sum + m.took_ms, 0);
   if (total <= 0) return null;
   return (
     <div class="shares" role="img" aria-label={marks.map((m) => `${m.step} ${Math.round(m.took_ms)} ms`).join(", ")}>
       {marks.map((m, i) => (
-        <i key={i} ref={(e) => void (e && (e.style.flexGrow = String(Math.max(m.took_ms / total, 0.01))))} title={`${inWords.get(m.step) ?? m.step}: ${Math.round(m.took_ms)} ms`} />
+        <i
+          key={i}
+          ref={(e) => void (e && (e.style.flexGrow = String(Math.max(m.took_ms / total, 0.01))))}
+          title={`${inWords.get(m.step) ?? m.step}: ${Math.round(m.took_ms)} ms`}
+        />
       ))}
     </div>
   );

@@ -1,4 +1,4 @@
-// One region: what it does, how it is, and what can be done with it.
+// One region: its role, its health, and its commands.
 import { useEffect, useState } from "preact/hooks";
 import type { Check, ClusterRegion, Explanation, Region } from "../../api/types";
 import { bytes, count, duration, lag } from "../../ui/format";
@@ -6,7 +6,14 @@ import { explain } from "./admin";
 import { mood } from "./onmap";
 import type { Ask } from "./verb";
 
-export function RegionCard({ region: r, control, marked, alone, onShow, onAsk }: { region: Region; control: ClusterRegion | null; marked: boolean; alone: boolean; onShow: () => void; onAsk: (ask: Ask) => void }) {
+export function RegionCard({ region: r, control, marked, alone, onShow, onAsk }: {
+  region: Region;
+  control: ClusterRegion | null;
+  marked: boolean;
+  alone: boolean;
+  onShow: () => void;
+  onAsk: (ask: Ask) => void;
+}) {
   const [why, setWhy] = useState(false);
   const operable = control !== null && r.role !== "witness" && !alone;
   const well = r.nodes.filter((n) => n.health === "healthy").length;
@@ -17,7 +24,9 @@ export function RegionCard({ region: r, control, marked, alone, onShow, onAsk }:
           {r.name}
         </button>
         <span class={`chip ${r.role}`}>{r.role}</span>
-        {control?.sync ? <span class="chip" title="It has each write before that is acknowledged">confirms</span> : null}
+        {control?.sync ? (
+          <span class="chip" title="It has each write before that is acknowledged">confirms</span>
+        ) : null}
         {r.state !== "active" ? <span class="chip warn">{r.state}</span> : null}
         {r.role !== "witness" && r.health !== "healthy" ? <span class="chip bad">no node answers</span> : null}
         {operable ? (
@@ -30,10 +39,22 @@ export function RegionCard({ region: r, control, marked, alone, onShow, onAsk }:
         <p class="soft">It votes, and has no data.</p>
       ) : (
         <dl>
-          <Item label="nodes" value={`${well} of ${r.nodes.length}`} title={r.nodes.map((n) => `${n.name}: ${n.health}${n.reason ? ` (${n.reason})` : ""}`).join("\n")} />
-          <Item label="behind" value={r.role === "primary" ? "–" : lag(r.lag_s)} title={control?.lag_bytes === undefined ? "" : `${bytes(control.lag_bytes)} of log`} />
+          <Item
+            label="nodes"
+            value={`${well} of ${r.nodes.length}`}
+            title={r.nodes.map((n) => `${n.name}: ${n.health}${n.reason ? ` (${n.reason})` : ""}`).join("\n")}
+          />
+          <Item
+            label="behind"
+            value={r.role === "primary" ? "–" : lag(r.lag_s)}
+            title={control?.lag_bytes === undefined ? "" : `${bytes(control.lag_bytes)} of log`}
+          />
           <Item label="round trip" value={r.rtt_ms === null ? "–" : `${r.rtt_ms.toFixed(r.rtt_ms < 10 ? 1 : 0)} ms`} />
-          <Item label="requests/s" value={count(r.nodes.reduce((sum, n) => sum + n.load_rps, 0))} title={r.capacity_rps ? `${Math.round(r.load * 100)} % of ${count(r.capacity_rps)}` : "no capacity is set"} />
+          <Item
+            label="requests/s"
+            value={count(r.nodes.reduce((sum, n) => sum + n.load_rps, 0))}
+            title={r.capacity_rps ? `${Math.round(r.load * 100)} % of ${count(r.capacity_rps)}` : "no capacity is set"}
+          />
         </dl>
       )}
       <Trouble control={control} />
@@ -83,15 +104,22 @@ function Trouble({ control }: { control: ClusterRegion | null }) {
     return (
       <p class="small">
         It comes back: {step}
-        {total > 0 ? `, ${bytes(done)} of ${bytes(total)}` : ""} {total > 0 ? <progress max={total} value={done} /> : null}
+        {total > 0 ? `, ${bytes(done)} of ${bytes(total)}` : ""}{" "}
+        {total > 0 ? <progress max={total} value={done} /> : null}
       </p>
     );
   }
-  const text = control.silent_s > 2 ? `Its database agent has not answered for ${duration(control.silent_s)}` : db?.err || control.err || (db?.fenced ? "Its database is fenced: it takes no writes" : control.held ? "It came back from a failure; undrain it to let it become primary again" : "");
+  const text = control.silent_s > 2
+    ? `Its database agent has not answered for ${duration(control.silent_s)}`
+    : db?.err || control.err || (
+      db?.fenced ? "Its database is fenced: it takes no writes"
+        : control.held ? "It came back from a failure; undrain it to let it become primary again"
+        : ""
+    );
   return text ? <p class="trouble small">{text}</p> : null;
 }
 
-/** Every rule, and what it says of this region now. */
+/** Every rule, and its current verdict on this region. */
 function Why({ region }: { region: string }) {
   const [answer, set] = useState<Explanation | null>(null);
   const [error, setError] = useState("");

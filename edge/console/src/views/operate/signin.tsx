@@ -1,4 +1,4 @@
-// Where the admin key is asked for.
+// The form that asks for the admin key.
 import { useState } from "preact/hooks";
 import { Notice } from "../../ui/parts";
 
@@ -19,10 +19,18 @@ export function SignIn({ wrong, detail, onKey }: { wrong: boolean; detail: strin
       ) : null}
       <label>
         <b>Admin key</b>
-        <input type="password" autocomplete="off" spellcheck={false} value={key} placeholder="sl_…" onInput={(e) => setKey(e.currentTarget.value)} />
+        <input
+          type="password"
+          autocomplete="off"
+          spellcheck={false}
+          value={key}
+          placeholder="sl_…"
+          onInput={(e) => setKey(e.currentTarget.value)}
+        />
       </label>
       <p class="soft small">
-        To see the control plane and to act. It is in <code>admin.key</code> of the node's data folder (<code>planet.json</code> of a planet) and is kept in this tab only. On the machine of a
+        To see the control plane and to act. It is in <code>admin.key</code> of the node's data
+        folder (<code>planet.json</code> of a planet) and is kept in this tab only. On the machine of a
         node no key is needed: open this page at its admin port.
       </p>
       <button type="submit" class="button primary" disabled={!key.trim()}>

@@ -1,4 +1,5 @@
-// A verb: first what it would do, then a reason, the region's name typed out where it is forced, then the deed.
+// The dialog of a command. It shows a dry run, asks for a reason, and then runs the command. To force it, the operator
+// must type the region's name.
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { Check, Outcome } from "../../api/types";
 import { bytes, duration } from "../../ui/format";
@@ -11,16 +12,39 @@ export interface Ask {
 }
 
 const texts: Record<Ask["verb"], { title: (r: string) => string; does: string; button: string }> = {
-  switchover: { title: (r) => `Make ${r} the primary`, does: "The primary moves there without losing a write. Writes wait meanwhile; reads go on.", button: "Switch over" },
-  failover: { title: (r) => `Fail over to ${r}`, does: "For when the primary region is gone. Of the standbys that answer, the one with the most becomes primary.", button: "Fail over" },
-  drain: { title: (r) => `Drain ${r}`, does: "Its users are sent to other regions, and it stops confirming writes. Nothing is lost; undrain brings it back.", button: "Drain" },
-  undrain: { title: (r) => `Undrain ${r}`, does: "Users are sent there again, and it may become primary again.", button: "Undrain" },
-  pause: { title: () => "Pause automation", does: "No failover happens by itself until it is resumed.", button: "Pause" },
+  switchover: {
+    title: (r) => `Make ${r} the primary`,
+    does: "The primary moves there without losing a write. Writes wait meanwhile; reads go on.",
+    button: "Switch over",
+  },
+  failover: {
+    title: (r) => `Fail over to ${r}`,
+    does: "For when the primary region is gone. Of the standbys that answer, the one with the most becomes primary.",
+    button: "Fail over",
+  },
+  drain: {
+    title: (r) => `Drain ${r}`,
+    does: "Its users are sent to other regions, and it stops confirming writes. " +
+      "Nothing is lost; undrain brings it back.",
+    button: "Drain",
+  },
+  undrain: {
+    title: (r) => `Undrain ${r}`,
+    does: "Users are sent there again, and it may become primary again.",
+    button: "Undrain",
+  },
+  pause: {
+    title: () => "Pause automation", does: "No failover happens by itself until it is resumed.", button: "Pause",
+  },
   resume: { title: () => "Resume automation", does: "Failovers happen by themselves again.", button: "Resume" },
-  ack: { title: () => "Acknowledge the failover", does: "Says that somebody has looked at it. Another one may then happen by itself.", button: "Acknowledge" },
+  ack: {
+    title: () => "Acknowledge the failover",
+    does: "Says that somebody has looked at it. Another one may then happen by itself.",
+    button: "Acknowledge",
+  },
 };
 
-/** Rules whose override is what allow_data_loss says. */
+/** The rules that allow_data_loss overrides. */
 const lossy = ["degraded", "data-loss", "members-silent"];
 
 export function VerbDialog({ ask, onClose, onDone }: { ask: Ask; onClose: () => void; onDone: () => void }) {
@@ -38,7 +62,9 @@ export function VerbDialog({ ask, onClose, onDone }: { ask: Ask; onClose: () => 
 
   useEffect(() => dialog.current?.showModal(), []);
 
-  const path = region && (verb === "drain" || verb === "undrain") ? `regions/${encodeURIComponent(region)}/${verb}` : verb;
+  const path = region && (verb === "drain" || verb === "undrain")
+    ? `regions/${encodeURIComponent(region)}/${verb}`
+    : verb;
   const body = (more: object) => ({
     ...(verb === "switchover" || verb === "failover" ? { to: region } : {}),
     ...(verb === "failover" && loss ? { allow_data_loss: true } : {}),
@@ -54,7 +80,7 @@ export function VerbDialog({ ask, onClose, onDone }: { ask: Ask; onClose: () => 
     );
     return () => void (over = true);
   }, [force.join(), loss]);
-  // Which rules can be overridden is known only to the service.
+  // Only the service knows which rules can be overridden.
   useEffect(() => {
     if (!region || verb === "undrain") return;
     let over = false;
@@ -100,12 +126,18 @@ export function VerbDialog({ ask, onClose, onDone }: { ask: Ask; onClose: () => 
         ) : null}
         {free.map((c) => (
           <label class="check" key={c.rule}>
-            <input type="checkbox" checked={force.includes(c.rule)} onChange={(e) => setForce(e.currentTarget.checked ? [...force, c.rule] : force.filter((r) => r !== c.rule))} /> override the rule {c.rule}
+            <input
+              type="checkbox"
+              checked={force.includes(c.rule)}
+              onChange={(e) =>
+                setForce(e.currentTarget.checked ? [...force, c.rule] : force.filter((r) => r !== c.rule))}
+            /> override the rule {c.rule}
           </label>
         ))}
         {mayLose ? (
           <label class="check">
-            <input type="checkbox" checked={loss} onChange={(e) => setLoss(e.currentTarget.checked)} /> accept that acknowledged writes may be lost
+            <input type="checkbox" checked={loss} onChange={(e) => setLoss(e.currentTarget.checked)} /> accept that
+            acknowledged writes may be lost
           </label>
         ) : null}
         {error ? (
@@ -120,14 +152,24 @@ export function VerbDialog({ ask, onClose, onDone }: { ask: Ask; onClose: () => 
         {forced ? (
           <label>
             Type <b>{region}</b> to confirm
-            <input type="text" autocomplete="off" spellcheck={false} value={typed} onInput={(e) => setTyped(e.currentTarget.value)} />
+            <input
+              type="text"
+              autocomplete="off"
+              spellcheck={false}
+              value={typed}
+              onInput={(e) => setTyped(e.currentTarget.value)}
+            />
           </label>
         ) : null}
         <div class="verb-end">
           <button type="button" class="button" onClick={() => dialog.current?.close()}>
             Cancel
           </button>
-          <button type="submit" class={`button ${verb === "failover" || force.length > 0 || loss ? "danger" : "primary"}`} disabled={!ready}>
+          <button
+            type="submit"
+            class={`button ${verb === "failover" || force.length > 0 || loss ? "danger" : "primary"}`}
+            disabled={!ready}
+          >
             {busy ? "Asking…" : text.button}
           </button>
         </div>
@@ -150,7 +192,9 @@ function Expected({ outcome: { plan } }: { outcome: Outcome }) {
         ) : null}
         <div>
           <dt>at risk</dt>
-          <dd>{plan.bytes_at_risk === 0 ? "nothing" : `${bytes(plan.bytes_at_risk)}, about ${plan.writes_at_risk} writes`}</dd>
+          <dd>
+            {plan.bytes_at_risk === 0 ? "nothing" : `${bytes(plan.bytes_at_risk)}, about ${plan.writes_at_risk} writes`}
+          </dd>
         </div>
         {plan.behind_bytes > 0 ? (
           <div>

@@ -8,7 +8,7 @@ export const orders = ["wait", "fastest", "distance"] as const;
 /** The place that distances are measured from. */
 export interface Origin extends Place {
   name?: string;
-  /** When the device said that it is here. */
+  /** When the device reported this position. */
   located?: number;
 }
 
@@ -23,11 +23,11 @@ export interface At {
   more: boolean;
 }
 
-/** What an entry of the history knows beside its address. */
+/** The state of a history entry, besides its address. */
 interface State {
   /** The address has it only roughly. */
   place?: Origin | null;
-  /** The entry before is of this page too. */
+  /** The previous entry also belongs to this page. */
   inner?: boolean;
 }
 

@@ -1,4 +1,4 @@
-// What one can do with a store, and what else is known of it.
+// A store's actions and details.
 import { useState } from "preact/hooks";
 import { useVoice, type Voice } from "../../languages/voice";
 import { days } from "./past";

@@ -1,6 +1,6 @@
 import { useEffect, useRef, useState } from "preact/hooks";
 
-/** A word that changes for a second when the value does: "up" or "down", else empty. */
+/** Returns "up" or "down" for a second after the value changes, and otherwise "". */
 export function useFlash(value: number | null | undefined): "" | "up" | "down" {
   const before = useRef(value);
   const [flash, set] = useState<"" | "up" | "down">("");

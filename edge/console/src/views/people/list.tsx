@@ -65,7 +65,7 @@ export function List({ at, nearest: { stores, answers, error, asOf }, title, onH
   );
 }
 
-/** Why none of the stores is of use now, if that is so. */
+/** Why no store is usable now, if none is. */
 function lacking(stores: Near[]) {
   if (stores.length === 0) return "start.empty";
   if (stores.every((s) => s.distance_m > horizon)) return "list.all_far";

@@ -6,7 +6,7 @@ import type { Origin } from "./address";
 /** Whether the device was at the place in the last five minutes. */
 export const isRecent = (place: Origin): boolean => Date.now() - (place.located ?? 0) < 300_000;
 
-/** Whether the device tells its position without a question to the reader. */
+/** Whether the device gives its position without a prompt. */
 export async function mayLocate(): Promise<boolean> {
   const permission = await navigator.permissions?.query({ name: "geolocation" }).catch(() => null);
   return permission?.state === "granted";
@@ -21,7 +21,7 @@ export async function locate(): Promise<Origin | "refused" | "lost"> {
     return { lat: coords.latitude, lng: coords.longitude, located: Date.now() };
   } catch (e) {
     const denied = (e as GeolocationPositionError).code === 1;
-    if (denied && isSecureContext) return "refused"; // on plain http the browser denies it unasked
+    if (denied && isSecureContext) return "refused"; // on plain http the browser denies it without a prompt
   }
   const client = (await read<{ client: Place & { source: string } }>("/v1/route").catch(() => null))?.client;
   return client?.source === "geoip" || client?.source === "header" ? { lat: client.lat, lng: client.lng } : "lost";

@@ -1,4 +1,4 @@
-// The list of a place: read again and again, changed by live messages, and marked when it is stale.
+// The list for a place. It is polled, updated by live messages, and marked when it is stale.
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 import { lineOfQueue, lineOfStore, type Line } from "../../api/line";
 import { useLive } from "../../api/live";
@@ -9,7 +9,7 @@ import { find, ranked, type Near } from "./ranking";
 import { forget, save, saved } from "./saved";
 import { onArrival } from "./travel";
 
-/** Seconds between two looks whether other stores are the best by now. */
+/** Seconds between checks for better stores. */
 const every = 15;
 /** Milliseconds after which a list is stale, whatever the connection says. */
 const freshFor = 90_000;
@@ -17,9 +17,9 @@ const freshFor = 90_000;
 export interface Nearest {
   /** null: not known yet */
   stores: Near[] | null;
-  /** Names the question that the stores answer. It is empty while they are left over from another order or filter. */
+  /** The key of the query that gave the stores. It is empty while they are left from another order or filter. */
   answers: string;
-  /** Set if the stores are stale: when they were so. */
+  /** Set if the stores are stale: the time of their data. */
   asOf: number | null;
   error: Error | null;
 }
@@ -27,7 +27,7 @@ export interface Nearest {
 const placeOf = (at: At): string => `${at.place?.lat},${at.place?.lng}`;
 const question = (at: At): string => [placeOf(at), at.order, at.by, at.closed, at.more].join();
 
-/** A message wins over an answer if it has a newer report, or tells the usual wait where nobody has reported. */
+/** A live message overrides a response if it has a newer report, or the usual wait of a store without reports. */
 function newest(s: NearbyStore, heard: Line | undefined): Line {
   const line = lineOfStore(s);
   if (!heard) return line;
@@ -78,7 +78,7 @@ export function useNearest(at: At): Nearest {
   return { stores, answers, asOf: known && stale ? known.asOf : null, error };
 }
 
-/** Whether a time has passed. It looks again when a phone wakes up, whose timers stood still. */
+/** Whether a time has passed. It checks again when a phone wakes up, because timers stop during sleep. */
 function useHasPassed(time: number): boolean {
   const [, setNow] = useState(0);
   useEffect(() => {

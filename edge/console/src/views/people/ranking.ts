@@ -15,7 +15,7 @@ export interface Near extends NearbyStore {
 export const shortList = 5;
 const longList = 20;
 
-/** Metres within which stores compete. "Served first" counts the way itself, so it may look farther. */
+/** Metres within which stores compete. "Served first" includes the travel time, so it may look farther. */
 const reach = (at: At): number => travel[at.by].reach * (at.order === "fastest" ? 3 : 1);
 
 /** Looks within reach, then up to the horizon, then for closed stores, and only then at the rest of the world. */

@@ -50,7 +50,7 @@ export function Row({ store, rank, at, onHover }: Props) {
   );
 }
 
-/** The way and the wait together. Rounding never takes it below the wait that stands beside it. */
+/** The travel time plus the wait. Rounding never takes it below the wait shown next to it. */
 function servedIn(way: number, wait: number): number {
   const rounded = roughly(way + wait);
   return rounded > wait ? rounded : Math.ceil((way + wait) / 300) * 300;

@@ -7,11 +7,11 @@ import type { Near } from "./ranking";
 export interface Known {
   at: At;
   stores: Near[];
-  /** When the lines were so, on this device's clock. */
+  /** The time of the data, on this device's clock. */
   asOf: number;
 }
 
-/** Count the number up when `Known` changes. */
+/** Increase the number when `Known` changes. */
 const item = `list.1 ${service.server}`;
 
 export const forget = (): void => remember(item, "");

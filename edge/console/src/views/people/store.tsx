@@ -22,13 +22,13 @@ import { Week } from "./week";
 export interface Shown extends Place, Pick<Store, "id" | "name" | "brand" | "hours" | "phone" | "tags"> {
   address?: Address | null;
   line: Line;
-  /** Set if the line is stale: when it was so. */
+  /** Set if the line is stale: the time of its data. */
   asOf: number | null;
 }
 
 const isMissing = (e: Error | null): boolean => e instanceof ShortlineProblem && [400, 404, 422].includes(e.status);
 
-/** The store of the address. What the list knows of it stands in until it is read, and offline. */
+/** The store that the address names. Its data from the list is used until it has loaded, and offline. */
 export function useShown(at: At, { value: store, error }: Polled<Store>, nearest: Nearest): Shown | null {
   const stale = isCut(useConnection());
   const [told, setTold] = useState<{ queue: Queue & Opening; at: number } | null>(null);

@@ -1,4 +1,4 @@
-// The stores on the map: all of them from time to time, those in view as they change.
+// The stores on the map. All are polled, and those in view also get live updates.
 import { useEffect, useMemo, useRef, useState } from "preact/hooks";
 import { lineOfQueue } from "../../api/line";
 import { mostFollowed, useLive } from "../../api/live";
@@ -9,15 +9,16 @@ import { shade, type Box, type Stores, type WorldMap } from "../../map/world";
 
 /** Seconds between two readings of all stores. */
 const every = 30;
-/** Up to so many stores in view are followed one by one; the rest of a connection's is for the panel. */
+/** The most stores in view that are followed live. The rest of the connection's limit is for the panel. */
 const followed = mostFollowed - 50;
 
 /** A view narrower than so many degrees reads only the stores around it. */
 const local = 10;
 
-export const inside = (b: Box, lat: number, lng: number): boolean => lat >= b.south && lat <= b.north && (((lng - b.west) % 360) + 360) % 360 <= b.east - b.west;
+export const inside = (b: Box, lat: number, lng: number): boolean =>
+  lat >= b.south && lat <= b.north && (((lng - b.west) % 360) + 360) % 360 <= b.east - b.west;
 
-/** Many stores take a slow network half a minute. */
+/** A large list can take half a minute on a slow network. */
 const readLarge = <T>(path: string) => readAside<T>(path, 30_000);
 
 /** Keeps the map's stores up to date. It returns how many are followed live. */
@@ -25,8 +26,8 @@ export function useStoresOnMap(map: WorldMap): number {
   const [box, setBox] = useState<Box | null>(null);
   useEffect(() => map.onRest(() => setBox(map.box())), [map]);
 
-  // A wide view reads all stores. A narrow one, or any if all are too many, reads a box somewhat larger than itself.
-  // If even those are too many, it reads the cells of the heat map.
+  // A wide view reads all stores. If the view is narrow or there are too many stores, it reads a box somewhat larger
+  // than the view. If that still has too many, it reads the cells of the heat map.
   const [crowded, setCrowded] = useState(false);
   const [around, setAround] = useState<Box | "all" | null>(null);
   const bbox = around && around !== "all" ? query(around) : "";
@@ -49,7 +50,9 @@ export function useStoresOnMap(map: WorldMap): number {
   const inView = useMemo(() => {
     if (!box || !stores?.complete) return [];
     const ids: string[] = [];
-    for (let i = 0; i < stores.ids.length && ids.length <= followed; i++) if (inside(box, stores.lat[i], stores.lng[i])) ids.push(stores.ids[i]);
+    for (let i = 0; i < stores.ids.length && ids.length <= followed; i++) {
+      if (inside(box, stores.lat[i], stores.lng[i])) ids.push(stores.ids[i]);
+    }
     return ids.length <= followed ? ids : [];
   }, [stores, box]);
   const open = useMemo(() => {
@@ -102,5 +105,10 @@ function within(a: Box, b: Box): boolean {
 function grown(b: Box): Box {
   const [w, h] = [(b.east - b.west) / 2, (b.north - b.south) / 2];
   const wide = b.east - b.west + 2 * w >= 360;
-  return { west: wide ? -180 : b.west - w, east: wide ? 179.9999 : b.east + w, south: Math.max(-90, b.south - h), north: Math.min(90, b.north + h) };
+  return {
+    west: wide ? -180 : b.west - w,
+    east: wide ? 179.9999 : b.east + w,
+    south: Math.max(-90, b.south - h),
+    north: Math.min(90, b.north + h),
+  };
 }

@@ -1,4 +1,4 @@
-// How long the way takes. The page knows no routes, so it estimates from the straight line and rounds coarsely.
+// Travel times. The page knows no routes, so it estimates from the straight line and rounds coarsely.
 import type { Line } from "../../api/line";
 import type { Place } from "../../api/types";
 import type { Voice } from "../../languages/voice";
@@ -16,7 +16,7 @@ export const travel: Record<Mode, { speed: number; parking: number; reach: numbe
   drive: { speed: 5.5, parking: 300, reach: 5_000 },
 };
 
-/** Metres beyond which a store is not near, and its way is not estimated. */
+/** Metres beyond which a store is not near, and gets no travel time. */
 export const horizon = 50_000;
 
 /** A car leaves the town after so many metres, and goes on at this speed. */
@@ -33,9 +33,9 @@ export function roughly(seconds: number): number {
   return Math.max(120, Math.round(seconds / step) * step);
 }
 
-/** The distance and the time by each mode. A long way is also told by car, and one of hours only by car. */
+/** The distance and the time by each mode. A long trip also shows the time by car. A trip of hours shows only that. */
 export function way(v: Voice, metres: number, ...wanted: Mode[]): string[] {
-  if (metres < 2) return []; // the place was taken from this store's address, so nobody knows the way
+  if (metres < 2) return []; // the place came from this store's address, so the distance is unknown
   const told = new Set(wanted.filter((by) => wayTime(metres, by) < 7_200));
   if (wayTime(metres, wanted[0]) > 1_800) told.add("drive");
   const time = (by: Mode) => v.say(`way.${by}_time`, { time: v.duration(roughly(wayTime(metres, by))) });

@@ -2,7 +2,7 @@ import { isCut, useConnection } from "../../api/service";
 import { useVoice } from "../../languages/voice";
 import { Notice } from "../../ui/parts";
 
-/** Says that the page has lost touch, and how old its lines are. `asOf` is null if it shows no stale ones. */
+/** Says that the connection is lost, and how old the lines are. `asOf` is null if no stale lines are shown. */
 export function Trouble({ asOf, failed }: { asOf: number | null; failed: boolean }) {
   const { say, moment } = useVoice();
   const broken = isCut(useConnection()) || failed;

@@ -1,4 +1,4 @@
-// What is shown before a place is chosen: how the lines are everywhere.
+// An overview of all lines, shown before a place is chosen.
 import { usePoll } from "../../api/service";
 import type { Overview, Store } from "../../api/types";
 import { useVoice } from "../../languages/voice";
