@@ -3,9 +3,9 @@
 #   docker build -f deploy/container/Dockerfile --target node -t shortline .
 #   docker build -f deploy/container/Dockerfile --target db -t shortline-db .
 #
-# The node's has the program, which needs no library, and certificates; no shell, nothing else. It runs as nobody in particular; its folders
-# may be read-only except /var/lib/shortline. Images are named by version; whoever needs the very same ones pins digests.
-# scripts/image-check builds the node's from a program that was built on the machine, and runs it.
+# The node's image has only the statically linked program and certificates, and no shell. It runs as an unprivileged
+# user. All folders except /var/lib/shortline may be read-only. Base images are named by version: pin digests if you
+# need identical ones. scripts/image-check builds the node's image from a locally built program, and runs it.
 
 FROM golang:1.26-bookworm AS build
 WORKDIR /src
@@ -25,7 +25,7 @@ USER 65532:65532
 ENV SHORTLINE_DATA=/var/lib/shortline SHORTLINE_LISTEN=:8080
 VOLUME /var/lib/shortline
 EXPOSE 8080
-# SIGTERM: requests finish, live clients are sent elsewhere. Give it 60 s (docker stop -t 60).
+# On SIGTERM, requests finish and live clients are sent elsewhere. Give it 60 s (docker stop -t 60).
 STOPSIGNAL SIGTERM
 ENTRYPOINT ["/usr/bin/shortline"]
 CMD ["serve"]

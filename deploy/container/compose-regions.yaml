@@ -7,8 +7,9 @@
 #
 #   docker compose -f deploy/container/compose-regions.yaml cp us-east-node:/var/lib/shortline/admin.key -
 #
-# It is to look at and to try failovers with ("docker compose kill us-east-node us-east-db"). One machine is one place to fail:
-# for service, run each region where it belongs (docs/operations/regions.md, deploy/terraform).
+# This setup is for demos and for trying failovers ("docker compose kill us-east-node us-east-db"). One machine is a
+# single point of failure. In production, run each region in its own location (docs/operations/regions.md,
+# deploy/terraform).
 
 name: shortline
 
@@ -31,7 +32,7 @@ x-node: &node
   depends_on: &after
     certificates: {condition: service_completed_successfully}
   healthcheck:
-    # There is no shell in the image: asking is the check.
+    # The image has no shell, so the check is a query.
     test: [CMD, /usr/bin/shortline, nearby, "0,0", --limit, "1"]
     interval: 5s
     timeout: 3s
@@ -68,14 +69,15 @@ x-db-env: &db-env
 
 x-redis: &redis
   image: redis:7-bookworm
-  # A cluster of one master that has all slots; it is a cache, so nothing is kept.
+  # One master has all slots. It is a cache, so nothing is persisted.
   command:
     - sh
     - -c
     - |
       (until redis-cli cluster addslotsrange 0 16383; do sleep 0.2; done) &
-      exec redis-server --cluster-enabled yes --cluster-config-file /tmp/nodes.conf --dir /tmp --save '' --appendonly no \
-        --maxmemory 64mb --maxmemory-policy allkeys-lru --cluster-announce-hostname "$$HOSTNAME" --cluster-preferred-endpoint-type hostname
+      exec redis-server --cluster-enabled yes --cluster-config-file /tmp/nodes.conf --dir /tmp --save '' \
+        --appendonly no --maxmemory 64mb --maxmemory-policy allkeys-lru \
+        --cluster-announce-hostname "$$HOSTNAME" --cluster-preferred-endpoint-type hostname
   user: redis
   read_only: true
   cap_drop: [ALL]
@@ -84,11 +86,11 @@ x-redis: &redis
   tmpfs: [/tmp]
 
 services:
-  # Makes the authority and a certificate for each region, once, and the roles of the database.
+  # Creates the CA, a certificate for each region, and the database roles, once.
   certificates:
     image: shortline-db
     build: {<<: *build, target: db}
-    user: root # it gives each file to whom it is for
+    user: root # to set each file's owner
     cap_drop: [ALL]
     cap_add: [CHOWN, DAC_OVERRIDE]
     entrypoint: [sh, -ec]

@@ -1,10 +1,10 @@
 # Two nodes of one region on a PostgreSQL, with a Redis Cluster (of one) as a cache.
 #
-#   export SHORTLINE_DB_PASSWORD=$(openssl rand -hex 32)     # keep it: the database has it from its first start on
+#   export SHORTLINE_DB_PASSWORD=$(openssl rand -hex 32)     # keep it: the database stores it at its first start
 #   docker compose -f deploy/container/compose.yaml up --build
 #
-# The nodes answer at http://127.0.0.1:8080 and 8180; both have all stores, and either may be away. A balancer in front of
-# them asks for /healthz. An admin key:
+# The nodes answer at http://127.0.0.1:8080 and 8180. Both have all stores, so either may be down. A load balancer
+# should check /healthz. To create an admin key:
 #
 #   docker compose -f deploy/container/compose.yaml exec node-1 /usr/bin/shortline keys create --name me --scope admin
 
@@ -34,7 +34,7 @@ x-node: &node
     SHORTLINE_POSTGRES: postgres://shortline:${SHORTLINE_DB_PASSWORD:?export it first; make one with openssl rand -hex 32}@db/shortline
     SHORTLINE_REDIS: redis:6379
   healthcheck:
-    # There is no shell in the image: asking is the check.
+    # The image has no shell, so the check is a query.
     test: [CMD, /usr/bin/shortline, nearby, "0,0", --limit, "1"]
     interval: 5s
     timeout: 3s
@@ -64,14 +64,15 @@ services:
     <<: *service
     image: redis:7-bookworm
     hostname: redis
-    # A cluster of one master that has all slots; it is a cache, so nothing is kept.
+    # One master has all slots. It is a cache, so nothing is persisted.
     command:
       - sh
       - -c
       - |
         (until redis-cli cluster addslotsrange 0 16383; do sleep 0.2; done) &
-        exec redis-server --cluster-enabled yes --cluster-config-file /tmp/nodes.conf --dir /tmp --save '' --appendonly no \
-          --maxmemory 64mb --maxmemory-policy allkeys-lru --cluster-announce-hostname redis --cluster-preferred-endpoint-type hostname
+        exec redis-server --cluster-enabled yes --cluster-config-file /tmp/nodes.conf --dir /tmp --save '' \
+          --appendonly no --maxmemory 64mb --maxmemory-policy allkeys-lru \
+          --cluster-announce-hostname redis --cluster-preferred-endpoint-type hostname
     user: redis
     tmpfs: [/tmp]
 
@@ -88,7 +89,7 @@ services:
     <<: *node
     hostname: node-2
     depends_on:
-      node-1: {condition: service_healthy} # which makes the schema and the first key
+      node-1: {condition: service_healthy} # node-1 creates the schema and the first key
     ports: ["127.0.0.1:8180:8080"]
     volumes:
       - node-2:/var/lib/shortline

@@ -1,4 +1,4 @@
-# The Debian package: the program, its units, and what an operator looks for. Built by make ship, with nfpm.
+# The Debian package: the program, its units, and files for operators. make ship builds it with nfpm.
 name: shortline
 arch: ${ARCH}
 platform: linux
@@ -27,9 +27,15 @@ suggests:
 contents:
   - {src: dist/shortline, dst: /usr/bin/shortline, file_info: {mode: 0755}}
   - {src: deploy/systemd/shortline.service, dst: /usr/lib/systemd/system/shortline.service, file_info: {mode: 0644}}
-  - {src: deploy/systemd/shortline-db.service, dst: /usr/lib/systemd/system/shortline-db.service, file_info: {mode: 0644}}
-  - {src: deploy/systemd/shortline-backup.service, dst: /usr/lib/systemd/system/shortline-backup.service, file_info: {mode: 0644}}
-  - {src: deploy/systemd/shortline-backup.timer, dst: /usr/lib/systemd/system/shortline-backup.timer, file_info: {mode: 0644}}
+  - src: deploy/systemd/shortline-db.service
+    dst: /usr/lib/systemd/system/shortline-db.service
+    file_info: {mode: 0644}
+  - src: deploy/systemd/shortline-backup.service
+    dst: /usr/lib/systemd/system/shortline-backup.service
+    file_info: {mode: 0644}
+  - src: deploy/systemd/shortline-backup.timer
+    dst: /usr/lib/systemd/system/shortline-backup.timer
+    file_info: {mode: 0644}
   - {src: deploy/systemd/backup, dst: /usr/lib/shortline/backup, file_info: {mode: 0755}}
   - {src: replication/postgres/grants.sql, dst: /usr/share/shortline/grants.sql, file_info: {mode: 0644}}
   - {src: deploy/debian/shortline.env, dst: /usr/share/doc/shortline/examples/shortline.env, file_info: {mode: 0644}}

@@ -1,11 +1,11 @@
-# The nodes of one region. Examples of how it grows are in examples/.
+# The nodes of one region. See examples/ for larger setups.
 
 # More than one node needs PostgreSQL: see secrets.
 replicaCount: 1
 
 image:
-  repository: shortline # built as deploy/container/README.md tells, and pushed to where your cluster finds it
-  tag: latest # name a version in service
+  repository: shortline # build it as in deploy/container/README.md, and push it to your cluster's registry
+  tag: latest # pin a version in production
   pullPolicy: IfNotPresent
 imagePullSecrets: []
 
@@ -13,10 +13,10 @@ imagePullSecrets: []
 # The chart sets listen, admin-listen and data itself.
 config: {}
 
-# Flags that are secret, such as redis-password, postgres-owner and cluster-key. The chart makes a Secret of them.
+# Secret flags, such as redis-password, postgres-owner and cluster-key. The chart stores them in a Secret.
 secrets:
   postgres: "" # postgres://ROLE:PASSWORD@HOST/DATABASE; without it a node keeps all data in its own folder
-# Or a Secret that is there already, with keys named like the variables: SHORTLINE_POSTGRES, SHORTLINE_CLUSTER_KEY.
+# Or an existing Secret, with keys named like the variables: SHORTLINE_POSTGRES, SHORTLINE_CLUSTER_KEY.
 existingSecret: ""
 # Or variables from anywhere, such as the Secret of a database operator.
 extraEnv: []
@@ -25,13 +25,14 @@ extraEnv: []
 clusterTLS:
   existingSecret: ""
 
-# The data folder. Without PostgreSQL it has all data; with it, what a node needs to start while the database is down.
+# The data folder. Without PostgreSQL it holds all data. With PostgreSQL it holds what a node needs to start while the
+# database is down.
 persistence:
   enabled: true
   size: 8Gi # an upgrade of the release cannot change it
-  storageClass: "" # default: that of the cluster
+  storageClass: "" # empty: the cluster's default
 
-# With another type than ClusterIP and no Ingress, set config.advertise-url to what clients use.
+# If the type is not ClusterIP and there is no Ingress, set config.advertise-url to the URL that clients use.
 service:
   type: ClusterIP
   port: 80
@@ -44,7 +45,7 @@ ingress:
   hosts: [] # such as stores.example.org
   tls: []
 
-# The node that votes for its region, where several regions agree on who takes writes. Its balancer has the annotations.
+# The node that votes for its region when several regions choose the primary. The annotations are for its load balancer.
 voter:
   enabled: false
   annotations: {}

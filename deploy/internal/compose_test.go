@@ -9,7 +9,7 @@ import (
 	"github.com/compose-spec/compose-go/v2/types"
 )
 
-// Compose files are what Docker Compose reads, and the program takes the settings of every service that runs it.
+// Docker Compose can read the compose files, and the program accepts the settings of every service that runs it.
 func TestCompose(t *testing.T) {
 	root := t.TempDir()
 	for _, file := range []string{"certificates/roles.sql", "certificates/ca.pem"} {

@@ -27,7 +27,7 @@ import (
 
 const chartDir = "../helm"
 
-// release is what a chart becomes, by kind and name.
+// release holds the objects of a rendered chart, by kind and name.
 type release struct {
 	nodes    *appsv1.StatefulSet
 	services map[string]*corev1.Service
@@ -72,7 +72,7 @@ func (r *release) add(doc []byte) error {
 	return fmt.Errorf("the test does not know %+v", kind)
 }
 
-// render does what "helm install shortline" does with these files of values, later ones before earlier ones.
+// render does what "helm install shortline" does with these values files. Later files override earlier ones.
 func render(files ...string) (*release, error) {
 	chart, err := loader.LoadDir(chartDir)
 	if err != nil {
@@ -117,7 +117,7 @@ func example(t *testing.T, name string) string {
 	return string(text)
 }
 
-// installs are the examples, as their first lines say how they are installed, and values that they leave out.
+// installs lists the examples, installed as their headers say, and values that the examples do not cover.
 var installs = []struct {
 	name     string
 	examples []string
@@ -151,7 +151,7 @@ persistence: {storageClass: fast}
 
 func (r *release) container() *corev1.Container { return &r.nodes.Spec.Template.Spec.Containers[0] }
 
-// Each example is made of objects that Kubernetes knows, which find each other, and the program takes its command line.
+// Each example renders valid Kubernetes objects whose references resolve, and the program accepts its command line.
 func TestChart(t *testing.T) {
 	for _, in := range installs {
 		t.Run(in.name, func(t *testing.T) {
@@ -172,7 +172,7 @@ func TestChart(t *testing.T) {
 	}
 }
 
-// checkReferences holds that what an object names is there.
+// checkReferences checks that everything an object refers to exists.
 func (r *release) checkReferences(t *testing.T) {
 	t.Helper()
 	pod, c := r.nodes.Spec.Template, r.container()
@@ -249,7 +249,7 @@ func (r *release) checkReferences(t *testing.T) {
 	}
 }
 
-// checkStopping holds that a node has as long to stop as the systemd unit gives it, after no new request comes.
+// checkStopping checks that, once new requests have ceased, a node gets as much time to stop as under systemd.
 func (r *release) checkStopping(t *testing.T) {
 	t.Helper()
 	unit, err := os.ReadFile("../systemd/shortline.service")
@@ -267,8 +267,7 @@ func (r *release) checkStopping(t *testing.T) {
 	}
 }
 
-// checkSettings gives the command line and the variables of the pod to "shortline config check", and returns what that
-// does not like.
+// checkSettings runs "shortline config check" with the pod's command line and environment, and returns the faults.
 func (r *release) checkSettings(t *testing.T) []string {
 	t.Helper()
 	c := r.container()
@@ -296,7 +295,7 @@ func (r *release) checkSettings(t *testing.T) []string {
 	return configCheck(t, t.TempDir(), args, env)
 }
 
-// What is checked can be found wrong.
+// The checks detect deliberate faults.
 func TestChartFaultsAreFound(t *testing.T) {
 	for values, want := range map[string]string{
 		"config: {regoin: us-east}":           "unknown flag: --regoin",

@@ -12,7 +12,7 @@ import (
 	"testing"
 )
 
-// program is what the settings are for.
+// program is the path of the shortline binary.
 var program string
 
 func TestMain(m *testing.M) {
@@ -33,10 +33,10 @@ func TestMain(m *testing.M) {
 	os.Exit(status)
 }
 
-// elsewhere is an address of another machine in a setting, or the one in a DSN.
+// elsewhere matches another machine's address in a setting or a DSN.
 var elsewhere = regexp.MustCompile(`[a-z0-9.-]+:(?:5432|6379|7946|808[23]|8090)\b|@[a-z0-9.-]+/`)
 
-// nobody returns the setting with addresses of this machine where nobody listens, for the check tries them.
+// nobody replaces the addresses in a setting with unused local ones, because the check connects to them.
 func nobody(setting string, seen map[string]string) string {
 	return elsewhere.ReplaceAllStringFunc(setting, func(addr string) string {
 		at := fmt.Sprintf("127.0.0.%d:1", len(seen)+2)
@@ -48,8 +48,8 @@ func nobody(setting string, seen map[string]string) string {
 	})
 }
 
-// configCheck returns what "shortline config check" does not like, but for addresses that do not answer. Files are looked
-// for in root.
+// configCheck returns the faults that "shortline config check" finds, except unreachable addresses. It looks for files
+// in root.
 func configCheck(t *testing.T, root string, args []string, env map[string]string) (faults []string) {
 	t.Helper()
 	seen := map[string]string{}

@@ -1,5 +1,6 @@
-# Alerts. severity page wakes somebody, ticket waits for the morning. Each has its runbook in docs/operations/alerts.md. Check them
-# with: promtool check rules rules.yml alerts.yml && promtool test rules tests.yml
+# Alerts. The severity page wakes somebody, and ticket can wait until morning. Each alert has a runbook in
+# docs/operations/alerts.md. Check them with:
+#   promtool check rules rules.yml alerts.yml && promtool test rules tests.yml
 groups:
 
   - name: shortline-slo
@@ -7,11 +8,13 @@ groups:
       - alert: ShortlineErrorBudgetBurnFast
         expr: >-
           region:shortline_errors:ratio_rate1h > 14.4 * 0.0005 and region:shortline_errors:ratio_rate5m > 14.4 * 0.0005
-              or region:shortline_errors:ratio_rate6h > 6 * 0.0005 and region:shortline_errors:ratio_rate30m > 6 * 0.0005
+              or region:shortline_errors:ratio_rate6h > 6 * 0.0005
+                and region:shortline_errors:ratio_rate30m > 6 * 0.0005
         labels: {severity: page}
         annotations:
           summary: 'Too many requests fail in {{ $labels.region }}: the budget of 30 days is gone in 5 days or less'
-          runbook_url: https://github.com/shortline/shortline/blob/main/docs/operations/alerts.md#shortlineerrorbudgetburnfast
+          runbook_url:
+            https://github.com/shortline/shortline/blob/main/docs/operations/alerts.md#shortlineerrorbudgetburnfast
       - alert: ShortlineErrorBudgetBurnSlow
         expr: >-
           region:shortline_errors:ratio_rate1d > 3 * 0.0005 and region:shortline_errors:ratio_rate2h > 3 * 0.0005
@@ -19,39 +22,55 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: 'Too many requests fail in {{ $labels.region }}: the budget of 30 days will not last'
-          runbook_url: https://github.com/shortline/shortline/blob/main/docs/operations/alerts.md#shortlineerrorbudgetburnslow
+          runbook_url:
+            https://github.com/shortline/shortline/blob/main/docs/operations/alerts.md#shortlineerrorbudgetburnslow
       - alert: ShortlineNearbyLatencyBurnFast
         expr: >-
-          region:shortline_nearby_slow:ratio_rate1h > 14.4 * 0.01 and region:shortline_nearby_slow:ratio_rate5m > 14.4 * 0.01
-              or region:shortline_nearby_slow:ratio_rate6h > 6 * 0.01 and region:shortline_nearby_slow:ratio_rate30m > 6 * 0.01
+          region:shortline_nearby_slow:ratio_rate1h > 14.4 * 0.01
+            and region:shortline_nearby_slow:ratio_rate5m > 14.4 * 0.01
+              or region:shortline_nearby_slow:ratio_rate6h > 6 * 0.01
+                and region:shortline_nearby_slow:ratio_rate30m > 6 * 0.01
         labels: {severity: page}
         annotations:
-          summary: 'Too many searches take longer than 25 ms in {{ $labels.region }}: the budget of 30 days is gone in 5 days or less'
-          runbook_url: https://github.com/shortline/shortline/blob/main/docs/operations/alerts.md#shortlinenearbylatencyburnfast
+          summary: >-
+            Too many searches take longer than 25 ms in {{ $labels.region }}: the budget of 30 days is gone in 5 days or
+            less
+          runbook_url:
+            https://github.com/shortline/shortline/blob/main/docs/operations/alerts.md#shortlinenearbylatencyburnfast
       - alert: ShortlineNearbyLatencyBurnSlow
         expr: >-
           region:shortline_nearby_slow:ratio_rate1d > 3 * 0.01 and region:shortline_nearby_slow:ratio_rate2h > 3 * 0.01
               or region:shortline_nearby_slow:ratio_rate3d > 0.01 and region:shortline_nearby_slow:ratio_rate6h > 0.01
         labels: {severity: ticket}
         annotations:
-          summary: 'Too many searches take longer than 25 ms in {{ $labels.region }}: the budget of 30 days will not last'
-          runbook_url: https://github.com/shortline/shortline/blob/main/docs/operations/alerts.md#shortlinenearbylatencyburnslow
+          summary: >-
+            Too many searches take longer than 25 ms in {{ $labels.region }}: the budget of 30 days will not last
+          runbook_url:
+            https://github.com/shortline/shortline/blob/main/docs/operations/alerts.md#shortlinenearbylatencyburnslow
       - alert: ShortlineWriteLatencyBurnFast
         expr: >-
-          region:shortline_writes_slow:ratio_rate1h > 14.4 * 0.01 and region:shortline_writes_slow:ratio_rate5m > 14.4 * 0.01
-              or region:shortline_writes_slow:ratio_rate6h > 6 * 0.01 and region:shortline_writes_slow:ratio_rate30m > 6 * 0.01
+          region:shortline_writes_slow:ratio_rate1h > 14.4 * 0.01
+            and region:shortline_writes_slow:ratio_rate5m > 14.4 * 0.01
+              or region:shortline_writes_slow:ratio_rate6h > 6 * 0.01
+                and region:shortline_writes_slow:ratio_rate30m > 6 * 0.01
         labels: {severity: page}
         annotations:
-          summary: 'Too many queue updates take longer than a second in {{ $labels.region }}: the budget of 30 days is gone in 5 days or less'
-          runbook_url: https://github.com/shortline/shortline/blob/main/docs/operations/alerts.md#shortlinewritelatencyburnfast
+          summary: >-
+            Too many queue updates take longer than a second in {{ $labels.region }}: the budget of 30 days is gone in 5
+            days or less
+          runbook_url:
+            https://github.com/shortline/shortline/blob/main/docs/operations/alerts.md#shortlinewritelatencyburnfast
       - alert: ShortlineWriteLatencyBurnSlow
         expr: >-
           region:shortline_writes_slow:ratio_rate1d > 3 * 0.01 and region:shortline_writes_slow:ratio_rate2h > 3 * 0.01
               or region:shortline_writes_slow:ratio_rate3d > 0.01 and region:shortline_writes_slow:ratio_rate6h > 0.01
         labels: {severity: ticket}
         annotations:
-          summary: 'Too many queue updates take longer than a second in {{ $labels.region }}: the budget of 30 days will not last'
-          runbook_url: https://github.com/shortline/shortline/blob/main/docs/operations/alerts.md#shortlinewritelatencyburnslow
+          summary: >-
+            Too many queue updates take longer than a second in {{ $labels.region }}: the budget of 30 days will not
+            last
+          runbook_url:
+            https://github.com/shortline/shortline/blob/main/docs/operations/alerts.md#shortlinewritelatencyburnslow
 
   - name: shortline-nodes
     rules:
@@ -106,20 +125,25 @@ groups:
           runbook_url: https://github.com/shortline/shortline/blob/main/docs/operations/alerts.md#shortlineerrorslogged
       - alert: ShortlineCertificateEndsSoon
         expr: >-
-          shortline_certificate_expiry_timestamp_seconds > 0 and shortline_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+          shortline_certificate_expiry_timestamp_seconds > 0
+            and shortline_certificate_expiry_timestamp_seconds - time() < 14 * 86400
         for: 1h
         labels: {severity: ticket}
         annotations:
-          summary: 'The certificate for {{ $labels.use }} of {{ $labels.instance }} ends in {{ $value | humanizeDuration }}'
-          runbook_url: https://github.com/shortline/shortline/blob/main/docs/operations/alerts.md#shortlinecertificateendssoon
+          summary: >-
+            The certificate for {{ $labels.use }} of {{ $labels.instance }} ends in {{ $value | humanizeDuration }}
+          runbook_url:
+            https://github.com/shortline/shortline/blob/main/docs/operations/alerts.md#shortlinecertificateendssoon
       - alert: ShortlineCertificateEndsNow
         expr: >-
-          shortline_certificate_expiry_timestamp_seconds > 0 and shortline_certificate_expiry_timestamp_seconds - time() < 2 * 86400
+          shortline_certificate_expiry_timestamp_seconds > 0
+            and shortline_certificate_expiry_timestamp_seconds - time() < 2 * 86400
         for: 10m
         labels: {severity: page}
         annotations:
           summary: 'The certificate for {{ $labels.use }} of {{ $labels.instance }} ends in two days or less'
-          runbook_url: https://github.com/shortline/shortline/blob/main/docs/operations/alerts.md#shortlinecertificateendsnow
+          runbook_url:
+            https://github.com/shortline/shortline/blob/main/docs/operations/alerts.md#shortlinecertificateendsnow
       - alert: ShortlineStrangers
         expr: >-
           sum by (region) (rate(shortline_peer_requests_total{result="unauthorized"}[5m])) > 0
@@ -152,7 +176,8 @@ groups:
         for: 10m
         labels: {severity: ticket}
         annotations:
-          summary: '{{ $value | humanize }} requests a second of single {{ $labels.by }}s are refused in {{ $labels.region }}'
+          summary: >-
+            {{ $value | humanize }} requests a second of single {{ $labels.by }}s are refused in {{ $labels.region }}
           runbook_url: https://github.com/shortline/shortline/blob/main/docs/operations/alerts.md#shortlineflood
       - alert: ShortlineRateCountedAlone
         expr: >-
@@ -161,7 +186,8 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: 'Nodes of {{ $labels.region }} count the rates of clients each for itself'
-          runbook_url: https://github.com/shortline/shortline/blob/main/docs/operations/alerts.md#shortlineratecountedalone
+          runbook_url:
+            https://github.com/shortline/shortline/blob/main/docs/operations/alerts.md#shortlineratecountedalone
       - alert: ShortlineTracesLost
         expr: >-
           sum by (region) (rate(shortline_trace_spans_total{result="failed"}[15m])) > 0
@@ -203,15 +229,18 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: '{{ $labels.region }} refuses writes because too many wait'
-          runbook_url: https://github.com/shortline/shortline/blob/main/docs/operations/alerts.md#shortlinewritesoverloaded
+          runbook_url:
+            https://github.com/shortline/shortline/blob/main/docs/operations/alerts.md#shortlinewritesoverloaded
       - alert: ShortlineDatabaseConnectionsShort
         expr: >-
-          max by (region, instance, server) (shortline_postgres_connections{state="in_use"}) / max by (region, instance, server) (shortline_postgres_connections_max) >= 1
+          max by (region, instance, server) (shortline_postgres_connections{state="in_use"})
+            / max by (region, instance, server) (shortline_postgres_connections_max) >= 1
         for: 5m
         labels: {severity: ticket}
         annotations:
           summary: '{{ $labels.instance }} uses all its connections to the {{ $labels.server }}'
-          runbook_url: https://github.com/shortline/shortline/blob/main/docs/operations/alerts.md#shortlinedatabaseconnectionsshort
+          runbook_url:
+            https://github.com/shortline/shortline/blob/main/docs/operations/alerts.md#shortlinedatabaseconnectionsshort
 
   - name: shortline-reads
     rules:
@@ -243,8 +272,10 @@ groups:
           sum by (region, instance) (increase(shortline_local_snapshot_failures_total[1h])) > 0
         labels: {severity: ticket}
         annotations:
-          summary: '{{ $labels.instance }} cannot save its local snapshot, from which it starts while the database is down'
-          runbook_url: https://github.com/shortline/shortline/blob/main/docs/operations/alerts.md#shortlinesnapshotunsaved
+          summary: >-
+            {{ $labels.instance }} cannot save its local snapshot, from which it starts while the database is down
+          runbook_url:
+            https://github.com/shortline/shortline/blob/main/docs/operations/alerts.md#shortlinesnapshotunsaved
       - alert: ShortlineRedisSkipped
         expr: >-
           max by (region) (shortline_redis_nodes_skipped) > 0
@@ -259,8 +290,11 @@ groups:
         for: 5m
         labels: {severity: ticket}
         annotations:
-          summary: '{{ $value | humanizePercentage }} of the Redis Cluster of {{ $labels.region }} is missing, and PostgreSQL answers more reads'
-          runbook_url: https://github.com/shortline/shortline/blob/main/docs/operations/alerts.md#shortlineredisincomplete
+          summary: >-
+            {{ $value | humanizePercentage }} of the Redis Cluster of {{ $labels.region }} is missing, and PostgreSQL
+            answers more reads
+          runbook_url:
+            https://github.com/shortline/shortline/blob/main/docs/operations/alerts.md#shortlineredisincomplete
       - alert: ShortlineLiveStalled
         expr: >-
           sum by (region) (shortline_live_stalled) / (sum by (region) (shortline_live_connections) > 100) > 0.1
@@ -279,12 +313,14 @@ groups:
           runbook_url: https://github.com/shortline/shortline/blob/main/docs/operations/alerts.md#shortlineliverefused
       - alert: ShortlineForecastsWorse
         expr: >-
-          max by (horizon_hours) (shortline_forecast_error_people{forecast="model"}) > 1.1 * max by (horizon_hours) (shortline_forecast_error_people{forecast="last_week"})
+          max by (horizon_hours) (shortline_forecast_error_people{forecast="model"})
+            > 1.1 * max by (horizon_hours) (shortline_forecast_error_people{forecast="last_week"})
         for: 1d
         labels: {severity: ticket}
         annotations:
           summary: 'Forecasts {{ $labels.horizon_hours }} h ahead are worse than the same hour last week'
-          runbook_url: https://github.com/shortline/shortline/blob/main/docs/operations/alerts.md#shortlineforecastsworse
+          runbook_url:
+            https://github.com/shortline/shortline/blob/main/docs/operations/alerts.md#shortlineforecastsworse
 
   - name: shortline-regions
     rules:
@@ -295,7 +331,8 @@ groups:
         labels: {severity: page}
         annotations:
           summary: 'The regions have no leader: nobody could fail over'
-          runbook_url: https://github.com/shortline/shortline/blob/main/docs/operations/alerts.md#shortlinenocontrolleader
+          runbook_url:
+            https://github.com/shortline/shortline/blob/main/docs/operations/alerts.md#shortlinenocontrolleader
       - alert: ShortlineControlStale
         expr: >-
           max by (region) (shortline_control_age_seconds) > 30 or min by (region) (shortline_control_age_seconds) < 0
@@ -311,7 +348,8 @@ groups:
         labels: {severity: page}
         annotations:
           summary: 'A change of the primary does not come to its end'
-          runbook_url: https://github.com/shortline/shortline/blob/main/docs/operations/alerts.md#shortlineoperationstuck
+          runbook_url:
+            https://github.com/shortline/shortline/blob/main/docs/operations/alerts.md#shortlineoperationstuck
       - alert: ShortlineFailedOver
         expr: >-
           max(shortline_control_failover_unacknowledged) == 1
@@ -334,7 +372,8 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: 'If the primary failed now it would not fail over by itself'
-          runbook_url: https://github.com/shortline/shortline/blob/main/docs/operations/alerts.md#shortlinefailoverbarred
+          runbook_url:
+            https://github.com/shortline/shortline/blob/main/docs/operations/alerts.md#shortlinefailoverbarred
       - alert: ShortlineAutomationPaused
         expr: >-
           max(shortline_control_paused) == 1
@@ -342,7 +381,8 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: 'The automation has been paused for an hour'
-          runbook_url: https://github.com/shortline/shortline/blob/main/docs/operations/alerts.md#shortlineautomationpaused
+          runbook_url:
+            https://github.com/shortline/shortline/blob/main/docs/operations/alerts.md#shortlineautomationpaused
       - alert: ShortlineWritesAtRisk
         expr: >-
           max(shortline_risk_bytes) > 16 * 1024 * 1024
@@ -377,7 +417,8 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: 'The standby of {{ $labels.region }} receives nothing'
-          runbook_url: https://github.com/shortline/shortline/blob/main/docs/operations/alerts.md#shortlinestandbydetached
+          runbook_url:
+            https://github.com/shortline/shortline/blob/main/docs/operations/alerts.md#shortlinestandbydetached
       - alert: ShortlineReplayPaused
         expr: >-
           max by (region) (shortline_db_replay_paused) == 1
@@ -396,7 +437,8 @@ groups:
           runbook_url: https://github.com/shortline/shortline/blob/main/docs/operations/alerts.md#shortlinestandbybehind
       - alert: ShortlineRejoinFails
         expr: >-
-          sum by (region) (increase(shortline_db_rejoins_total{outcome="failed"}[15m])) > 3 or max by (region) (min_over_time(shortline_db_role{role="rejoin"}[1h])) == 1
+          sum by (region) (increase(shortline_db_rejoins_total{outcome="failed"}[15m])) > 3
+            or max by (region) (min_over_time(shortline_db_role{role="rejoin"}[1h])) == 1
               or max by (region) (shortline_db_fenced) == 1
               and on () count((shortline_db_role{role="primary"} == 1) and on (instance) (shortline_db_fenced == 0)) > 0
         for: 5m
@@ -417,7 +459,8 @@ groups:
           sum by (region) (increase(shortline_db_lost_writes_total[1h])) > 0
         labels: {severity: page}
         annotations:
-          summary: 'A failover lost {{ $value | humanize }} changes; they were written to a file in {{ $labels.region }}'
+          summary: >-
+            A failover lost {{ $value | humanize }} changes; they were written to a file in {{ $labels.region }}
           runbook_url: https://github.com/shortline/shortline/blob/main/docs/operations/alerts.md#shortlinewriteslost
       - alert: ShortlineArchiveFails
         expr: >-
@@ -460,5 +503,7 @@ groups:
         for: 1m
         labels: {severity: page}
         annotations:
-          summary: 'The disk of the data folder of {{ $labels.instance }} in {{ $labels.region }} has {{ $value | humanize1024 }}B left'
+          summary: >-
+            The disk of the data folder of {{ $labels.instance }} in {{ $labels.region }} has {{ $value | humanize1024
+            }}B left
           runbook_url: https://github.com/shortline/shortline/blob/main/docs/operations/alerts.md#shortlinenodediskfull

@@ -1,5 +1,5 @@
-# An example for Prometheus 2.40 or newer. Give every target the label region, that of the process which tells: the rules and
-# dashboards build on it. Files of targets look like
+# An example for Prometheus 2.40 or newer. Label every target with the region of its process, because the rules and
+# dashboards need that label. A target file looks like this:
 #   [{"targets": ["10.1.0.4:8081", "10.1.0.5:8081"], "labels": {"region": "us-east"}}]
 global:
   scrape_interval: 10s

@@ -1,8 +1,8 @@
-# Recording rules: what the service level objectives are measured by, for each region and window. docs/operations/slo.md
-# says what the objectives are. The label region is the scrape configuration's.
+# Recording rules that measure the service level objectives, for each region and window. docs/operations/slo.md defines
+# the objectives. The label region comes from the scrape configuration.
 groups:
 
-  - name: shortline-slo-errors # Requests of the API that failed through our fault.
+  - name: shortline-slo-errors # API requests that failed with a server error.
     rules:
       - record: region:shortline_errors:ratio_rate5m
         expr: >-
@@ -71,33 +71,41 @@ groups:
           1 - sum by (region) (rate(shortline_http_request_seconds_bucket{route="/v1/nearby",le="0.025"}[3d]))
           / sum by (region) (rate(shortline_http_request_seconds_count{route="/v1/nearby"}[3d]))
 
-  - name: shortline-slo-writes-slow # Queue updates that took longer than a second, through whatever region.
+  - name: shortline-slo-writes-slow # Queue updates that took longer than a second, through any region.
     rules:
       - record: region:shortline_writes_slow:ratio_rate5m
         expr: >-
-          1 - sum by (region) (rate(shortline_http_request_seconds_bucket{method="POST",route="/v1/stores/:id/queue",le="1"}[5m]))
+          1 - sum by (region)
+            (rate(shortline_http_request_seconds_bucket{method="POST",route="/v1/stores/:id/queue",le="1"}[5m]))
           / sum by (region) (rate(shortline_http_request_seconds_count{method="POST",route="/v1/stores/:id/queue"}[5m]))
       - record: region:shortline_writes_slow:ratio_rate30m
         expr: >-
-          1 - sum by (region) (rate(shortline_http_request_seconds_bucket{method="POST",route="/v1/stores/:id/queue",le="1"}[30m]))
-          / sum by (region) (rate(shortline_http_request_seconds_count{method="POST",route="/v1/stores/:id/queue"}[30m]))
+          1 - sum by (region)
+            (rate(shortline_http_request_seconds_bucket{method="POST",route="/v1/stores/:id/queue",le="1"}[30m]))
+          / sum by (region)
+            (rate(shortline_http_request_seconds_count{method="POST",route="/v1/stores/:id/queue"}[30m]))
       - record: region:shortline_writes_slow:ratio_rate1h
         expr: >-
-          1 - sum by (region) (rate(shortline_http_request_seconds_bucket{method="POST",route="/v1/stores/:id/queue",le="1"}[1h]))
+          1 - sum by (region)
+            (rate(shortline_http_request_seconds_bucket{method="POST",route="/v1/stores/:id/queue",le="1"}[1h]))
           / sum by (region) (rate(shortline_http_request_seconds_count{method="POST",route="/v1/stores/:id/queue"}[1h]))
       - record: region:shortline_writes_slow:ratio_rate2h
         expr: >-
-          1 - sum by (region) (rate(shortline_http_request_seconds_bucket{method="POST",route="/v1/stores/:id/queue",le="1"}[2h]))
+          1 - sum by (region)
+            (rate(shortline_http_request_seconds_bucket{method="POST",route="/v1/stores/:id/queue",le="1"}[2h]))
           / sum by (region) (rate(shortline_http_request_seconds_count{method="POST",route="/v1/stores/:id/queue"}[2h]))
       - record: region:shortline_writes_slow:ratio_rate6h
         expr: >-
-          1 - sum by (region) (rate(shortline_http_request_seconds_bucket{method="POST",route="/v1/stores/:id/queue",le="1"}[6h]))
+          1 - sum by (region)
+            (rate(shortline_http_request_seconds_bucket{method="POST",route="/v1/stores/:id/queue",le="1"}[6h]))
           / sum by (region) (rate(shortline_http_request_seconds_count{method="POST",route="/v1/stores/:id/queue"}[6h]))
       - record: region:shortline_writes_slow:ratio_rate1d
         expr: >-
-          1 - sum by (region) (rate(shortline_http_request_seconds_bucket{method="POST",route="/v1/stores/:id/queue",le="1"}[1d]))
+          1 - sum by (region)
+            (rate(shortline_http_request_seconds_bucket{method="POST",route="/v1/stores/:id/queue",le="1"}[1d]))
           / sum by (region) (rate(shortline_http_request_seconds_count{method="POST",route="/v1/stores/:id/queue"}[1d]))
       - record: region:shortline_writes_slow:ratio_rate3d
         expr: >-
-          1 - sum by (region) (rate(shortline_http_request_seconds_bucket{method="POST",route="/v1/stores/:id/queue",le="1"}[3d]))
+          1 - sum by (region)
+            (rate(shortline_http_request_seconds_bucket{method="POST",route="/v1/stores/:id/queue",le="1"}[3d]))
           / sum by (region) (rate(shortline_http_request_seconds_count{method="POST",route="/v1/stores/:id/queue"}[3d]))

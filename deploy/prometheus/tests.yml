@@ -5,11 +5,16 @@ tests:
   - name: one request in twenty fails in one region, one in ten thousand in the other
     interval: 1m
     input_series:
-      - {series: 'shortline_http_requests_total{region="eu-west",instance="a",route="/v1/nearby",code="200"}', values: '0+95x400'}
-      - {series: 'shortline_http_requests_total{region="eu-west",instance="a",route="/v1/nearby",code="503"}', values: '0+5x400'}
-      - {series: 'shortline_http_requests_total{region="us-east",instance="b",route="/v1/nearby",code="200"}', values: '0+9999x400'}
-      - {series: 'shortline_http_requests_total{region="us-east",instance="b",route="/v1/nearby",code="503"}', values: '0+1x400'}
-      - {series: 'shortline_http_requests_total{region="us-east",instance="b",route="/metrics",code="500"}', values: '0+9000x400'} # not the API
+      - series: 'shortline_http_requests_total{region="eu-west",instance="a",route="/v1/nearby",code="200"}'
+        values: '0+95x400'
+      - series: 'shortline_http_requests_total{region="eu-west",instance="a",route="/v1/nearby",code="503"}'
+        values: '0+5x400'
+      - series: 'shortline_http_requests_total{region="us-east",instance="b",route="/v1/nearby",code="200"}'
+        values: '0+9999x400'
+      - series: 'shortline_http_requests_total{region="us-east",instance="b",route="/v1/nearby",code="503"}'
+        values: '0+1x400'
+      - series: 'shortline_http_requests_total{region="us-east",instance="b",route="/metrics",code="500"}'
+        values: '0+9000x400' # not the API
     alert_rule_test:
       - eval_time: 2h
         alertname: ShortlineErrorBudgetBurnFast
@@ -17,7 +22,8 @@ tests:
           - exp_labels: {severity: page, region: eu-west}
             exp_annotations:
               summary: 'Too many requests fail in eu-west: the budget of 30 days is gone in 5 days or less'
-              runbook_url: https://github.com/shortline/shortline/blob/main/docs/operations/alerts.md#shortlineerrorbudgetburnfast
+              runbook_url:
+                https://github.com/shortline/shortline/blob/main/docs/operations/alerts.md#shortlineerrorbudgetburnfast
     promql_expr_test:
       - expr: region:shortline_errors:ratio_rate1h{region="eu-west"}
         eval_time: 2h
@@ -26,15 +32,18 @@ tests:
   - name: searches that are slow
     interval: 1m
     input_series:
-      - {series: 'shortline_http_request_seconds_bucket{region="eu-west",method="GET",route="/v1/nearby",le="0.025"}', values: '0+80x400'}
-      - {series: 'shortline_http_request_seconds_count{region="eu-west",method="GET",route="/v1/nearby"}', values: '0+100x400'}
+      - series: 'shortline_http_request_seconds_bucket{region="eu-west",method="GET",route="/v1/nearby",le="0.025"}'
+        values: '0+80x400'
+      - series: 'shortline_http_request_seconds_count{region="eu-west",method="GET",route="/v1/nearby"}'
+        values: '0+100x400'
     alert_rule_test:
       - eval_time: 2h
         alertname: ShortlineNearbyLatencyBurnFast
         exp_alerts:
           - exp_labels: {severity: page, region: eu-west}
             exp_annotations:
-              summary: 'Too many searches take longer than 25 ms in eu-west: the budget of 30 days is gone in 5 days or less'
+              summary: >-
+                Too many searches take longer than 25 ms in eu-west: the budget of 30 days is gone in 5 days or less
               runbook_url: https://github.com/shortline/shortline/blob/main/docs/operations/alerts.md#shortlinenearbylatencyburnfast
 
   - name: the lease is with one node, then with none
@@ -67,7 +76,8 @@ tests:
           - exp_labels: {severity: page}
             exp_annotations:
               summary: 'Two databases believe that they are the primary'
-              runbook_url: https://github.com/shortline/shortline/blob/main/docs/operations/alerts.md#shortlinetwoprimaries
+              runbook_url:
+                https://github.com/shortline/shortline/blob/main/docs/operations/alerts.md#shortlinetwoprimaries
 
   - name: a region without a node is told, a witness never has one
     interval: 1m
@@ -84,14 +94,16 @@ tests:
           - exp_labels: {severity: page, of_region: eu-west}
             exp_annotations:
               summary: 'No node sees one of eu-west that clients may be sent to'
-              runbook_url: https://github.com/shortline/shortline/blob/main/docs/operations/alerts.md#shortlineregionunready
+              runbook_url:
+                https://github.com/shortline/shortline/blob/main/docs/operations/alerts.md#shortlineregionunready
       - eval_time: 10m
         alertname: ShortlineRegionDown
         exp_alerts:
           - exp_labels: {severity: page, region: eu-west}
             exp_annotations:
               summary: 'No node of eu-west answers'
-              runbook_url: https://github.com/shortline/shortline/blob/main/docs/operations/alerts.md#shortlineregiondown
+              runbook_url:
+                https://github.com/shortline/shortline/blob/main/docs/operations/alerts.md#shortlineregiondown
 
   - name: a node has no room for what it writes itself
     interval: 1m
@@ -106,7 +118,8 @@ tests:
           - exp_labels: {severity: page, region: eu-west, instance: a}
             exp_annotations:
               summary: 'The disk of the data folder of a in eu-west has 64MiB left'
-              runbook_url: https://github.com/shortline/shortline/blob/main/docs/operations/alerts.md#shortlinenodediskfull
+              runbook_url:
+                https://github.com/shortline/shortline/blob/main/docs/operations/alerts.md#shortlinenodediskfull
 
   - name: a log that cannot be archived is told, one that has nothing to archive is not
     interval: 1m
@@ -123,7 +136,8 @@ tests:
           - exp_labels: {severity: ticket, region: us-east}
             exp_annotations:
               summary: 'PostgreSQL of us-east cannot archive its log: what is written now is in no backup'
-              runbook_url: https://github.com/shortline/shortline/blob/main/docs/operations/alerts.md#shortlinearchivefails
+              runbook_url:
+                https://github.com/shortline/shortline/blob/main/docs/operations/alerts.md#shortlinearchivefails
 
   - name: a primary without a new backup is told, a standby and one that does not archive are not
     interval: 1m
@@ -162,7 +176,8 @@ tests:
           - exp_labels: {severity: ticket, region: eu-west}
             exp_annotations:
               summary: 'The standby of eu-west replays nothing, and its nodes show the past'
-              runbook_url: https://github.com/shortline/shortline/blob/main/docs/operations/alerts.md#shortlinereplaypaused
+              runbook_url:
+                https://github.com/shortline/shortline/blob/main/docs/operations/alerts.md#shortlinereplaypaused
       - {eval_time: 9m, alertname: ShortlineRedisIncomplete, exp_alerts: []}
       - eval_time: 12m
         alertname: ShortlineRedisIncomplete
@@ -170,7 +185,8 @@ tests:
           - exp_labels: {severity: ticket, region: eu-west}
             exp_annotations:
               summary: '33.3% of the Redis Cluster of eu-west is missing, and PostgreSQL answers more reads'
-              runbook_url: https://github.com/shortline/shortline/blob/main/docs/operations/alerts.md#shortlineredisincomplete
+              runbook_url:
+                https://github.com/shortline/shortline/blob/main/docs/operations/alerts.md#shortlineredisincomplete
 
   - name: an old primary cannot follow the new one, a lonely one need not
     interval: 1m
@@ -187,4 +203,5 @@ tests:
           - exp_labels: {severity: ticket, region: us-east}
             exp_annotations:
               summary: 'PostgreSQL of us-east does not become a standby again'
-              runbook_url: https://github.com/shortline/shortline/blob/main/docs/operations/alerts.md#shortlinerejoinfails
+              runbook_url:
+                https://github.com/shortline/shortline/blob/main/docs/operations/alerts.md#shortlinerejoinfails

@@ -1,4 +1,4 @@
-# One node with all data in its own folder. It is away for some seconds while it is renewed.
+# One node with all data in its own folder. It is down for a few seconds during an upgrade.
 #
 #   helm install shortline deploy/helm -f deploy/helm/examples/one-node.yaml
 ingress:

@@ -1,4 +1,4 @@
-# Three nodes on one PostgreSQL, with a Redis Cluster as a cache. They are renewed one by one, and no request fails.
+# Three nodes on one PostgreSQL, with a Redis Cluster as a cache. They are upgraded one by one, and no request fails.
 #
 #   kubectl create secret generic shortline-settings \
 #     --from-literal=SHORTLINE_POSTGRES='postgres://shortline:…@db.example.org/shortline'
@@ -8,7 +8,7 @@ replicaCount: 3
 existingSecret: shortline-settings
 
 config:
-  redis: [redis.example.org:6379] # some nodes of the cluster; leave it out where there is none
+  redis: [redis.example.org:6379] # some nodes of the Redis Cluster; omit it if you have none
 
 ingress:
   enabled: true

@@ -1,5 +1,5 @@
-# The nodes of us-east, one of three regions that take over from each other. Each region has a cluster like this one, and
-# a PostgreSQL with its agent beside it: docs/operations/regions.md. Pods reach those of other clusters by their addresses.
+# The nodes of us-east, one of three regions that take over from each other. Each region has a cluster like this one,
+# and a PostgreSQL with its agent (see docs/operations/regions.md). Pods reach the pods of other clusters by address.
 #
 #   shortline ca init && shortline ca issue us-east/nodes
 #   kubectl create secret generic shortline-tls --from-file=ca.crt=ca.pem \

@@ -1,4 +1,4 @@
-{{/* The command line of a node, and what has to be right for it. */}}
+{{/* A node's command line, and the checks of its values. */}}
 {{- define "shortline.args" -}}
 {{- $database := or .Values.secrets.postgres .Values.existingSecret .Values.extraEnv }}
 {{- if and (gt (int .Values.replicaCount) 1) (not $database) }}
@@ -11,7 +11,7 @@
 {{- if .Values.ingress.enabled }}
 {{- $host := first .Values.ingress.hosts | required "ingress.hosts: name one, such as stores.example.org" }}
 {{- $_ := set $default "advertise-url" (printf "%s://%s" (.Values.ingress.tls | empty | ternary "http" "https") $host) }}
-{{- /* Else all clients would share the limits of one address, that of the ingress controller. */}}
+{{- /* Otherwise all clients would share the rate limits of the ingress controller's address. */}}
 {{- $private := list "10.0.0.0/8" "172.16.0.0/12" "192.168.0.0/16" "100.64.0.0/10" "fc00::/7" }}
 {{- $_ := set $default "trust-proxy" $private }}
 {{- end }}

@@ -25,7 +25,7 @@ SHORTLINE_{{ $name | upper | replace "-" "_" }}: {{ include "shortline.setting" 
 {{- end }}
 {{- end }}
 
-{{/* A setting as a flag takes it: lists and maps with commas, numbers without an exponent. */}}
+{{/* Formats a setting for a flag: lists and maps with commas, numbers without an exponent. */}}
 {{- define "shortline.setting" -}}
 {{- if kindIs "map" . }}
 {{- $pairs := list }}

@@ -9,13 +9,13 @@ metadata:
 spec:
   type: {{ .Values.service.type }}
   {{- if ne .Values.service.type "ClusterIP" }}
-  externalTrafficPolicy: Local # nodes see the addresses of clients, which limits count by
+  externalTrafficPolicy: Local # keeps client addresses, which rate limits need
   {{- end }}
   selector: {{- include "shortline.selector" . | nindent 4 }}
   ports:
     - {name: http, port: {{ .Values.service.port }}, targetPort: http}
 ---
-# Names for the pods, and where Prometheus finds each of them.
+# Gives the pods DNS names, and lets Prometheus find each pod.
 apiVersion: v1
 kind: Service
 metadata:
@@ -31,7 +31,7 @@ spec:
     - {name: admin, port: 8081, targetPort: admin}
 {{- if .Values.voter.enabled }}
 ---
-# Where other regions find the voter. It cannot be ready before they have.
+# Other regions reach the voter here. It cannot become ready until they do.
 apiVersion: v1
 kind: Service
 metadata:

@@ -12,7 +12,7 @@ spec:
     metadata:
       labels: {{- include "shortline.selector" . | nindent 8 }}
       annotations:
-        checksum/secrets: {{ include "shortline.secrets" . | sha256sum }} # a change renews the pods
+        checksum/secrets: {{ include "shortline.secrets" . | sha256sum }} # a change restarts the pods
         {{- with .Values.podAnnotations }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
@@ -21,9 +21,9 @@ spec:
       imagePullSecrets: {{- toYaml . | nindent 8 }}
       {{- end }}
       automountServiceAccountToken: false
-      enableServiceLinks: false # they would be variables that begin with SHORTLINE_
-      # 15 s until no new request comes, and then what the program takes to stop: it sends live clients elsewhere (20 s)
-      # and lets requests finish (10 s).
+      enableServiceLinks: false # they would add variables that begin with SHORTLINE_
+      # New requests cease within 15 s. Then the program sends live clients elsewhere (20 s) and lets requests finish
+      # (10 s).
       terminationGracePeriodSeconds: 75
       securityContext:
         runAsNonRoot: true
@@ -65,7 +65,7 @@ spec:
           ports:
             - {name: http, containerPort: 8080}
             - {name: admin, containerPort: 8081}
-          # Until the process answers; reading all stores can take a while after that.
+          # Waits until the process answers. Loading all stores can take longer.
           startupProbe:
             httpGet: {path: /livez, port: admin}
             periodSeconds: 2
@@ -76,7 +76,7 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
-          # 200 while reads are answered. Not /readyz: without its database no node would be left.
+          # 200 while the node serves reads. With /readyz, a database outage would remove every node.
           readinessProbe:
             httpGet: {path: /healthz, port: http}
             periodSeconds: 5

@@ -1,5 +1,5 @@
-// Package internal checks the Terraform modules and examples with Terraform itself, and a provider that has the schemas of the
-// AWS provider and nothing else.
+// Package internal checks the Terraform modules and examples. It uses Terraform itself, and a stub provider that has
+// only the schemas of the AWS provider.
 package internal
 
 import (
@@ -21,13 +21,14 @@ import (
 // root is deploy/terraform.
 const root = ".."
 
-// terraform runs Terraform where the provider's mirror is all there is.
+// terraform runs Terraform with the local mirror as its only source of providers.
 type terraform struct {
 	config string // CLI configuration
-	home   string // a copy of deploy/terraform, for Terraform writes beside what it reads
+	home   string // a copy of deploy/terraform, because Terraform writes next to its input
 }
 
-// start builds the provider and lays a mirror with it. It skips where Terraform is missing, loudly, and fails there if CI is set.
+// start builds the provider and puts it in a mirror. If Terraform is missing, it skips with a warning, or fails if CI
+// is set.
 func start(t *testing.T) *terraform {
 	t.Helper()
 	if _, err := exec.LookPath("terraform"); err != nil {
@@ -68,7 +69,7 @@ func write(t *testing.T, path, text string) {
 	}
 }
 
-// run runs Terraform in a folder of the copy and returns all that it said.
+// run runs Terraform in a folder of the copy and returns all its output.
 func (tf *terraform) run(t *testing.T, dir string, args ...string) (string, error) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
@@ -114,7 +115,7 @@ func folders(t *testing.T) []string {
 	return out
 }
 
-// Every module and example is as terraform fmt writes it, is initialised, is valid, and passes its tests.
+// Every module and example passes terraform fmt, init, validate and test.
 func TestModulesAndExamples(t *testing.T) {
 	tf := start(t)
 	if out, err := tf.run(t, ".", "fmt", "-check", "-recursive"); err != nil {
@@ -135,8 +136,8 @@ func TestModulesAndExamples(t *testing.T) {
 	}
 }
 
-// What is checked can be found wrong: a misspelt argument, one that is missing, one of the wrong type, a block twice, an output
-// that is not there, and a value that a variable refuses.
+// The checks detect deliberate faults: a misspelt argument, a missing one, a wrong type, a duplicate block, an unknown
+// output, and a value that a variable rejects.
 func TestFaultsAreFound(t *testing.T) {
 	tf := start(t)
 	const dir = "modules/peering"
@@ -170,7 +171,7 @@ func TestFaultsAreFound(t *testing.T) {
 	tf.mustRun(t, dir, "validate", "-no-color")
 }
 
-// Nobody takes this provider for the real one: it does not plan.
+// The stub provider refuses to plan, so nobody can mistake it for the real one.
 func TestProviderDoesNotPlan(t *testing.T) {
 	tf := start(t)
 	const dir = "examples/single"

@@ -13,7 +13,7 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// cloudConfig is what of cloud-init's format the templates use; another key is an error.
+// cloudConfig is the subset of cloud-init's format that the templates use. Any other key is an error.
 type cloudConfig struct {
 	PackageUpdate bool       `yaml:"package_update"`
 	Packages      []string   `yaml:"packages"`
@@ -52,7 +52,8 @@ func (tf *terraform) render(t *testing.T, template string, values map[string]any
 	return string(decoded)
 }
 
-// What cloud-init gets can be read, its scripts are well-formed, and it installs and starts just what the units in deploy/systemd need.
+// The cloud-init configuration parses, and its scripts are well-formed. It installs and starts exactly what the units
+// in deploy/systemd need.
 func TestMachines(t *testing.T) {
 	tf := start(t)
 	install := tf.render(t, "install.sh.tftpl",
@@ -128,8 +129,8 @@ func TestMachines(t *testing.T) {
 	}
 }
 
-// renewCertificates runs the script as an operator does before certificates end, with a machine around it that is pretended, and holds that
-// the files are those of the secret, and that nothing else was done.
+// renewCertificates runs the script on a fake machine, as an operator does before certificates expire. It checks that
+// the files match the secret, and that nothing else was done.
 func renewCertificates(t *testing.T, script, names string) {
 	t.Helper()
 	name, group, _ := strings.Cut(names, " ")

@@ -11,7 +11,7 @@ import (
 	"testing"
 )
 
-// rendered are the settings of machines, by module: which command has them, and what the machine adds from the secret.
+// rendered has, for each module, the settings of each command and those that the machine adds from the secret.
 var rendered = map[string]struct{ output, secrets string }{
 	"modules/region": {`{ "serve, a node" = local.node_env, "serve, the voter" = local.voter_env, ` +
 		`"db" = local.db_env }`,
@@ -23,7 +23,7 @@ var rendered = map[string]struct{ output, secrets string }{
 // elsewhere is an address of another machine in a setting.
 var elsewhere = regexp.MustCompile(`\b10(\.\d+\.\d+\.\d+):\d+`)
 
-// The program takes the settings that machines get, as "shortline config check" says, in every run of the modules' own tests.
+// The machines' settings pass "shortline config check", in every run of the modules' own tests.
 func TestSettingsAreTaken(t *testing.T) {
 	tf := start(t)
 	program := filepath.Join(t.TempDir(), "shortline")
@@ -38,7 +38,7 @@ func TestSettingsAreTaken(t *testing.T) {
 		cmd := exec.CommandContext(t.Context(), program, "config", "check", command)
 		cmd.Env = append(strings.Fields(secrets), "SHORTLINE_CLUSTER_KEY=0123456789abcdef0123456789abcdef")
 		for name, value := range env {
-			if !strings.HasSuffix(name, "_LISTEN") { // the check tries these: let it find nobody, on this machine
+			if !strings.HasSuffix(name, "_LISTEN") { // the check connects to these, so use unused local addresses
 				value = elsewhere.ReplaceAllString(value, "127$1:1")
 			}
 			cmd.Env = append(cmd.Env,
@@ -86,7 +86,7 @@ func TestSettingsAreTaken(t *testing.T) {
 	}
 }
 
-// The names of regions that modules/region takes without a place are names whose places the program knows.
+// The program knows the location of every region that modules/region accepts without one.
 func TestPlacesAreKnown(t *testing.T) {
 	variables, err := os.ReadFile(filepath.Join(root, "modules/region/variables.tf"))
 	if err != nil {

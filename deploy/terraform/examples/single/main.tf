@@ -1,7 +1,8 @@
-# One region: its machines may be lost one at a time, but not the region, and the database is down while its machine is.
+# One region. It survives the loss of one machine at a time, but not of the region. The database is down while its
+# machine is down.
 
 provider "aws" {
-  region = "us-east-1" # of what is global; everything else says its region
+  region = "us-east-1" # for global resources; all others name their region
 }
 
 locals {
@@ -9,20 +10,22 @@ locals {
     us-east = { aws_region = "us-east-1", cidr = "10.1.0.0/16" }
   }
   tags = { ManagedBy = "terraform", Service = "shortline" }
-  # Names of buckets are unique in all of AWS; the account's number makes these so.
+  # Bucket names must be unique across AWS, so these include the account number.
   buckets = { for region in keys(local.topology) : region => "${var.name}-${region}-log-${var.account_id}" }
 }
 
 module "global" {
   source = "../../modules/global"
 
-  name      = var.name
-  regions   = { for region, r in local.topology : region => { aws_region = r.aws_region, bucket = local.buckets[region] } }
+  name = var.name
+  regions = {
+    for region, r in local.topology : region => { aws_region = r.aws_region, bucket = local.buckets[region] }
+  }
   dns       = "latency"
   zone_id   = var.zone_id
   domain    = var.domain
   endpoints = { us-east = module.us_east.endpoint }
-  # Route 53 tells its alarms in us-east-1.
+  # Route 53 raises its alarms in us-east-1.
   alarm_topic_arn = module.us_east.alarm_topic_arn
   tags            = local.tags
 }

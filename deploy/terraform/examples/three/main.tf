@@ -1,7 +1,7 @@
 # Three regions, any of which may be lost.
 
 provider "aws" {
-  region = "us-east-1" # of what is global; everything else says its region
+  region = "us-east-1" # for global resources; all others name their region
 }
 
 locals {
@@ -11,20 +11,26 @@ locals {
     ap-southeast = { aws_region = "ap-southeast-1", cidr = "10.3.0.0/16" }
   }
   tags = { ManagedBy = "terraform", Service = "shortline" }
-  # Names of buckets are unique in all of AWS; the account's number makes these so.
+  # Bucket names must be unique across AWS, so these include the account number.
   buckets = { for region in keys(local.topology) : region => "${var.name}-${region}-log-${var.account_id}" }
 }
 
 module "global" {
   source = "../../modules/global"
 
-  name      = var.name
-  regions   = { for region, r in local.topology : region => { aws_region = r.aws_region, bucket = local.buckets[region] } }
-  dns       = "latency"
-  zone_id   = var.zone_id
-  domain    = var.domain
-  endpoints = { us-east = module.us_east.endpoint, eu-west = module.eu_west.endpoint, ap-southeast = module.ap_southeast.endpoint }
-  # Route 53 tells its alarms in us-east-1.
+  name = var.name
+  regions = {
+    for region, r in local.topology : region => { aws_region = r.aws_region, bucket = local.buckets[region] }
+  }
+  dns     = "latency"
+  zone_id = var.zone_id
+  domain  = var.domain
+  endpoints = {
+    us-east      = module.us_east.endpoint
+    eu-west      = module.eu_west.endpoint
+    ap-southeast = module.ap_southeast.endpoint
+  }
+  # Route 53 raises its alarms in us-east-1.
   alarm_topic_arn = module.us_east.alarm_topic_arn
   tags            = local.tags
 }
@@ -72,21 +78,24 @@ module "eu_west" {
 module "ap_southeast" {
   source = "../../modules/region"
 
-  name              = var.name
-  region            = "ap-southeast"
-  topology          = local.topology
-  first_region      = "us-east"
-  instance_profiles = { node = module.global.node_profiles["ap-southeast"], db = module.global.db_profiles["ap-southeast"] }
-  autoscaling_role  = module.global.autoscaling_role
-  kms_key_arn       = module.global.kms_key_arns["ap-southeast"]
-  secret_arn        = module.global.secret_arns["ap-southeast"]
-  bucket            = local.buckets["ap-southeast"]
-  package_url       = var.package_url
-  package_sha256    = var.package_sha256
-  certificate_arn   = var.certificate_arns["ap-southeast"]
-  public_url        = "https://ap-southeast-${var.domain}"
-  alarm_emails      = var.alarm_emails
-  tags              = local.tags
+  name         = var.name
+  region       = "ap-southeast"
+  topology     = local.topology
+  first_region = "us-east"
+  instance_profiles = {
+    node = module.global.node_profiles["ap-southeast"]
+    db   = module.global.db_profiles["ap-southeast"]
+  }
+  autoscaling_role = module.global.autoscaling_role
+  kms_key_arn      = module.global.kms_key_arns["ap-southeast"]
+  secret_arn       = module.global.secret_arns["ap-southeast"]
+  bucket           = local.buckets["ap-southeast"]
+  package_url      = var.package_url
+  package_sha256   = var.package_sha256
+  certificate_arn  = var.certificate_arns["ap-southeast"]
+  public_url       = "https://ap-southeast-${var.domain}"
+  alarm_emails     = var.alarm_emails
+  tags             = local.tags
 }
 
 module "us_east_eu_west" {

@@ -5,12 +5,20 @@ output "url" {
 
 output "voters" {
   description = "Voters: aws ssm start-session --region … --target ID."
-  value       = { us-east = module.us_east.voter, eu-west = module.eu_west.voter, ap-southeast = module.ap_southeast.voter }
+  value = {
+    us-east      = module.us_east.voter
+    eu-west      = module.eu_west.voter
+    ap-southeast = module.ap_southeast.voter
+  }
 }
 
 output "databases" {
   description = "Database machines and their volumes."
-  value       = { us-east = module.us_east.database, eu-west = module.eu_west.database, ap-southeast = module.ap_southeast.database }
+  value = {
+    us-east      = module.us_east.database
+    eu-west      = module.eu_west.database
+    ap-southeast = module.ap_southeast.database
+  }
 }
 
 output "secrets" {

@@ -1,7 +1,7 @@
 # Two regions, either of which may be lost, and a witness in a third place that keeps the majority.
 
 provider "aws" {
-  region = "us-east-1" # of what is global; everything else says its region
+  region = "us-east-1" # for global resources; all others name their region
 }
 
 locals {
@@ -11,20 +11,25 @@ locals {
     witness = { aws_region = "us-west-2", cidr = "10.3.0.0/20", witness = true }
   }
   tags = { ManagedBy = "terraform", Service = "shortline" }
-  # Names of buckets are unique in all of AWS; the account's number makes these so.
-  buckets = { for region, r in local.topology : region => "${var.name}-${region}-log-${var.account_id}" if !try(r.witness, false) }
+  # Bucket names must be unique across AWS, so these include the account number.
+  buckets = {
+    for region, r in local.topology : region => "${var.name}-${region}-log-${var.account_id}" if !try(r.witness, false)
+  }
 }
 
 module "global" {
   source = "../../modules/global"
 
-  name      = var.name
-  regions   = { for region, r in local.topology : region => { aws_region = r.aws_region, bucket = lookup(local.buckets, region, null) } }
+  name = var.name
+  regions = {
+    for region, r in local.topology :
+    region => { aws_region = r.aws_region, bucket = lookup(local.buckets, region, null) }
+  }
   dns       = "latency"
   zone_id   = var.zone_id
   domain    = var.domain
   endpoints = { us-east = module.us_east.endpoint, eu-west = module.eu_west.endpoint }
-  # Route 53 tells its alarms in us-east-1.
+  # Route 53 raises its alarms in us-east-1.
   alarm_topic_arn = module.us_east.alarm_topic_arn
   tags            = local.tags
 }

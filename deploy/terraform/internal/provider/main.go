@@ -1,6 +1,6 @@
-// Command provider is a provider for Terraform that has the schemas of the AWS provider and nothing else: enough for init,
-// validate and tests with mock_provider, where the real one cannot be had. It promises never to reach AWS: whatever is not
-// about schemas is refused.
+// Command provider is a stub Terraform provider that has only the schemas of the AWS provider. That is enough for init,
+// validate and tests with mock_provider when the real one is unavailable. It never contacts AWS, and refuses every call
+// that is not about schemas.
 package main
 
 import (
@@ -26,8 +26,8 @@ func main() {
 	}
 }
 
-// provider answers what is about schemas; the other methods of the interface are nil, and Terraform has no reason to call them for
-// validate and for mocks.
+// provider answers calls about schemas. The other methods of the interface are nil: Terraform does not call them for
+// validate or mocks.
 type provider struct {
 	tfprotov5.ProviderServer
 	schemas tfprotov5.GetProviderSchemaResponse
@@ -62,8 +62,8 @@ func convert(b *schema.Block) (*tfprotov5.Schema, error) {
 	return &tfprotov5.Schema{Block: block}, err
 }
 
-// convertBlock makes what may be left out also computed: the package does not tell which of these the provider fills in, and
-// taking all to be filled in keeps references to them valid in tests.
+// convertBlock marks every optional attribute as computed. The npm package does not say which ones the provider fills
+// in. Assuming that it fills in all keeps references to them valid in tests.
 func convertBlock(b *schema.Block) (*tfprotov5.SchemaBlock, error) {
 	out := &tfprotov5.SchemaBlock{}
 	for name, a := range b.Attributes {
@@ -86,9 +86,11 @@ func convertBlock(b *schema.Block) (*tfprotov5.SchemaBlock, error) {
 				a.Computed = false
 			}
 		}
-		nesting := map[string]tfprotov5.SchemaNestedBlockNestingMode{"list": tfprotov5.SchemaNestedBlockNestingModeList,
+		nesting := map[string]tfprotov5.SchemaNestedBlockNestingMode{
+			"list":   tfprotov5.SchemaNestedBlockNestingModeList,
 			"set":    tfprotov5.SchemaNestedBlockNestingModeSet,
-			"single": tfprotov5.SchemaNestedBlockNestingModeSingle}[n.Nesting]
+			"single": tfprotov5.SchemaNestedBlockNestingModeSingle,
+		}[n.Nesting]
 		if nesting == tfprotov5.SchemaNestedBlockNestingModeInvalid {
 			return nil, fmt.Errorf("%s: nesting %q is not known", name, n.Nesting)
 		}
@@ -140,13 +142,16 @@ func (p *provider) ValidateDataSourceConfig(
 	return &tfprotov5.ValidateDataSourceConfigResponse{}, nil
 }
 
-// ConfigureProvider is where a plan or an apply without mocks ends.
+// ConfigureProvider fails, which stops any plan or apply without mocks.
 func (p *provider) ConfigureProvider(
 	context.Context, *tfprotov5.ConfigureProviderRequest,
 ) (*tfprotov5.ConfigureProviderResponse, error) {
-	return &tfprotov5.ConfigureProviderResponse{Diagnostics: []*tfprotov5.Diagnostic{{Severity: tfprotov5.DiagnosticSeverityError,
-		Summary: "this provider has schemas and nothing else", Detail: "It is for terraform validate and for tests " +
-			"with mock_provider. Remove the CLI configuration that names its mirror."}}}, nil
+	return &tfprotov5.ConfigureProviderResponse{Diagnostics: []*tfprotov5.Diagnostic{{
+		Severity: tfprotov5.DiagnosticSeverityError,
+		Summary:  "this provider has schemas and nothing else",
+		Detail: "It is for terraform validate and for tests with mock_provider. " +
+			"Remove the CLI configuration that names its mirror.",
+	}}}, nil
 }
 
 func (p *provider) StopProvider(

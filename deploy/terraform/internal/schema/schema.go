@@ -1,6 +1,6 @@
-// Package schema holds the argument schemas of the parts of the AWS provider that the modules use, taken from the npm package
-// @cdktf/provider-aws. It promises to tell which arguments there are, of which type and which are required, as far as that
-// package tells; it knows nothing of what AWS accepts as values.
+// Package schema holds the schemas of those parts of the AWS provider that the modules use. They come from the npm
+// package @cdktf/provider-aws. They list the arguments, their types and which are required, as far as that package
+// says. They do not say which values AWS accepts.
 package schema
 
 import (
@@ -15,7 +15,7 @@ var text []byte
 
 // File is what the generator writes.
 type File struct {
-	// Package is where it is from, Provider the version of the provider that has these schemas.
+	// Package is the source of the schemas. Provider is the matching version of the provider.
 	Package  string            `json:"package"`
 	Provider string            `json:"provider"`
 	Config   *Block            `json:"config"` // of the provider itself
@@ -29,7 +29,7 @@ type Block struct {
 	Blocks     map[string]Nested    `json:"blocks,omitempty"`
 }
 
-// Attribute is an argument (required, or optional), or what the provider tells afterwards (neither).
+// Attribute is a required or optional argument. If it is neither, the provider computes it.
 type Attribute struct {
 	// Type is in Terraform's JSON form: "string", ["list","string"], ["map","number"], ["list",["object",{…}]].
 	Type     json.RawMessage `json:"type"`

@@ -1,4 +1,4 @@
-# Names of the regions, and the one name for all: by Route 53's latency records, or by Shortline's own DNS.
+# DNS names of the regions, and one global name. That uses Route 53's latency records or Shortline's own DNS.
 
 locals {
   named     = var.dns == "none" ? {} : var.endpoints
@@ -10,7 +10,7 @@ resource "aws_route53_record" "region" {
   for_each = local.named
 
   zone_id = var.zone_id
-  name    = "${each.key}-${var.domain}" # beside the domain, so that it stays when that is delegated
+  name    = "${each.key}-${var.domain}" # a sibling of the domain, so delegating the domain does not affect it
   type    = "A"
   alias {
     name                   = each.value.dns_name
@@ -50,7 +50,7 @@ resource "aws_route53_record" "latency" {
   }
 }
 
-# The name servers are named beside the domain, so that their addresses are the parent's to tell.
+# The name servers' names are siblings of the domain, so the parent zone serves their addresses.
 resource "aws_route53_record" "name_server" {
   for_each = local.delegated
 

@@ -1,15 +1,16 @@
-# What is made once for all regions: the role of the machines of each region, and the secrets with the key that encrypts them.
-# No secret's value is here or in the state: an operator puts it there (README, "Secrets").
+# Resources that are created once for all regions: the roles of each region's machines, the secrets, and their
+# encryption key. No secret value is in this file or in the state. An operator sets the values (README, "Secrets").
 
 locals {
   tags = merge(var.tags, { Deployment = var.name })
-  # What machines of each kind may do, beside reading their region's secret.
+  # What each kind of machine may do, besides reading its region's secret.
   kinds = {
     node = { bucket = false }
     db   = { bucket = true }
   }
   roles = merge([for region, r in var.regions : {
-    for kind, k in local.kinds : "${region}-${kind}" => { region = region, aws_region = r.aws_region, bucket = k.bucket ? r.bucket : null }
+    for kind, k in local.kinds :
+    "${region}-${kind}" => { region = region, aws_region = r.aws_region, bucket = k.bucket ? r.bucket : null }
     if !(kind == "db" && r.bucket == null)
   }]...)
 }
@@ -18,8 +19,9 @@ data "aws_caller_identity" "this" {}
 
 data "aws_partition" "this" {}
 
-# With this role Auto Scaling makes encrypted volumes. It is the deployment's own: a new account does not have the usual
-# one yet, and a key cannot name a role that is not there; in an older account the usual one could not be made again.
+# Auto Scaling uses this role to create encrypted volumes. The deployment has its own role for two reasons. A new
+# account lacks the default role, and a key cannot name a missing role. An older account has it, so creating it would
+# fail.
 resource "aws_iam_service_linked_role" "autoscaling" {
   aws_service_name = "autoscaling.amazonaws.com"
   custom_suffix    = var.name
@@ -38,11 +40,13 @@ resource "aws_kms_key" "secrets" {
     Version = "2012-10-17"
     Statement = [
       {
-        Sid       = "TheAccountDecidesByPolicies"
-        Effect    = "Allow"
-        Principal = { AWS = "arn:${data.aws_partition.this.partition}:iam::${data.aws_caller_identity.this.account_id}:root" }
-        Action    = "kms:*"
-        Resource  = "*"
+        Sid    = "TheAccountDecidesByPolicies"
+        Effect = "Allow"
+        Principal = {
+          AWS = "arn:${data.aws_partition.this.partition}:iam::${data.aws_caller_identity.this.account_id}:root"
+        }
+        Action   = "kms:*"
+        Resource = "*"
       },
       {
         Sid       = "AlarmsAndLogs"
@@ -56,8 +60,10 @@ resource "aws_kms_key" "secrets" {
         Sid       = "VolumesOfTheGroup"
         Effect    = "Allow"
         Principal = { AWS = aws_iam_service_linked_role.autoscaling.arn }
-        Action    = ["kms:Encrypt", "kms:Decrypt", "kms:ReEncrypt*", "kms:GenerateDataKey*", "kms:DescribeKey", "kms:CreateGrant"]
-        Resource  = "*"
+        Action = [
+          "kms:Encrypt", "kms:Decrypt", "kms:ReEncrypt*", "kms:GenerateDataKey*", "kms:DescribeKey", "kms:CreateGrant",
+        ]
+        Resource = "*"
       },
     ]
   })
@@ -148,7 +154,7 @@ resource "aws_iam_role_policy" "machine" {
   })
 }
 
-# A shell on a machine without an open port, for people who may: AWS Systems Manager.
+# AWS Systems Manager gives authorized people a shell on a machine without an open port.
 resource "aws_iam_role_policy_attachment" "session" {
   for_each = local.roles
 

@@ -5,7 +5,9 @@ output "node_profiles" {
 
 output "db_profiles" {
   description = "Instance profile of databases, by region."
-  value       = { for region, r in var.regions : region => aws_iam_instance_profile.machine["${region}-db"].name if r.bucket != null }
+  value = {
+    for region, r in var.regions : region => aws_iam_instance_profile.machine["${region}-db"].name if r.bucket != null
+  }
 }
 
 output "autoscaling_role" {

@@ -14,7 +14,9 @@ variable "regions" {
     bucket     = optional(string)
   }))
   validation {
-    condition     = length(var.regions) > 0 && alltrue([for r in keys(var.regions) : can(regex("^[a-z][a-z0-9-]{0,30}$", r))])
+    condition = (
+      length(var.regions) > 0 && alltrue([for r in keys(var.regions) : can(regex("^[a-z][a-z0-9-]{0,30}$", r))])
+    )
     error_message = "regions: one at least, each named with a-z, 0-9 and '-', beginning with a letter."
   }
   validation {

@@ -1,5 +1,5 @@
-# A VPC peering between two regions, its acceptance on the other side, and the routes of both. One provider does both sides:
-# the region argument says where.
+# A VPC peering between two regions, its acceptance, and the routes of both sides. One provider manages both sides
+# through the region argument.
 
 resource "aws_vpc_peering_connection" "this" {
   region      = var.from.aws_region

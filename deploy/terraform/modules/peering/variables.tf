@@ -10,7 +10,7 @@ variable "from" {
     aws_region      = string
     vpc_id          = string
     cidr            = string
-    route_tables    = number # how many; the ids are not known before they are made
+    route_tables    = number # a count, because the ids are unknown until apply
     route_table_ids = list(string)
   })
 }

@@ -18,38 +18,71 @@ locals {
   balancer = { LoadBalancer = aws_lb.this.arn_suffix, TargetGroup = aws_lb_target_group.api.arn_suffix }
   # ElastiCache measures each member by itself.
   redis_alarms = merge([for i in range(var.redis == null ? 0 : var.redis.masters * (1 + var.redis.replicas)) : {
-    "redis-memory-${i + 1}" = { member = i, text = "throws out what is still asked for", metric = "DatabaseMemoryUsagePercentage", threshold = 90, minutes = 30 }
-    "redis-cpu-${i + 1}"    = { member = i, text = "is busy", metric = "EngineCPUUtilization", threshold = 80, minutes = 15 }
+    "redis-memory-${i + 1}" = {
+      member    = i
+      text      = "throws out what is still asked for"
+      metric    = "DatabaseMemoryUsagePercentage"
+      threshold = 90
+      minutes   = 30
+    }
+    "redis-cpu-${i + 1}" = {
+      member    = i
+      text      = "is busy"
+      metric    = "EngineCPUUtilization"
+      threshold = 80
+      minutes   = 15
+    }
   }]...)
   alarms = merge(
     {
       nodes-down = {
-        text      = "Fewer nodes than half answer in ${var.region}.", namespace = "AWS/NetworkELB", metric = "HealthyHostCount", dimensions = local.balancer
-        statistic = "Minimum", below = true, threshold = ceil(var.nodes.count / 2), minutes = 3, missing = "breaching"
+        text       = "Fewer nodes than half answer in ${var.region}."
+        namespace  = "AWS/NetworkELB"
+        metric     = "HealthyHostCount"
+        dimensions = local.balancer
+        statistic  = "Minimum", below = true, threshold = ceil(var.nodes.count / 2), minutes = 3, missing = "breaching"
       }
       node-down = {
-        text      = "A node in ${var.region} does not answer.", namespace = "AWS/NetworkELB", metric = "UnHealthyHostCount", dimensions = local.balancer
-        statistic = "Maximum", below = false, threshold = 1, minutes = 10, missing = "notBreaching"
+        text       = "A node in ${var.region} does not answer."
+        namespace  = "AWS/NetworkELB"
+        metric     = "UnHealthyHostCount"
+        dimensions = local.balancer
+        statistic  = "Maximum", below = false, threshold = 1, minutes = 10, missing = "notBreaching"
       }
       db-down = {
-        text      = "The database machine of ${var.region} is not well.", namespace = "AWS/EC2", metric = "StatusCheckFailed", dimensions = { InstanceId = aws_instance.db.id }
-        statistic = "Maximum", below = false, threshold = 1, minutes = 2, missing = "breaching"
+        text       = "The database machine of ${var.region} is not well."
+        namespace  = "AWS/EC2"
+        metric     = "StatusCheckFailed"
+        dimensions = { InstanceId = aws_instance.db.id }
+        statistic  = "Maximum", below = false, threshold = 1, minutes = 2, missing = "breaching"
       }
       voter-down = {
-        text      = "The voter's machine of ${var.region} is not well.", namespace = "AWS/EC2", metric = "StatusCheckFailed", dimensions = { InstanceId = aws_instance.voter.id }
-        statistic = "Maximum", below = false, threshold = 1, minutes = 2, missing = "breaching"
+        text       = "The voter's machine of ${var.region} is not well."
+        namespace  = "AWS/EC2"
+        metric     = "StatusCheckFailed"
+        dimensions = { InstanceId = aws_instance.voter.id }
+        statistic  = "Maximum", below = false, threshold = 1, minutes = 2, missing = "breaching"
       }
       db-cpu = {
-        text      = "The database machine of ${var.region} is busy.", namespace = "AWS/EC2", metric = "CPUUtilization", dimensions = { InstanceId = aws_instance.db.id }
-        statistic = "Average", below = false, threshold = 80, minutes = 15, missing = "missing"
+        text       = "The database machine of ${var.region} is busy."
+        namespace  = "AWS/EC2"
+        metric     = "CPUUtilization"
+        dimensions = { InstanceId = aws_instance.db.id }
+        statistic  = "Average", below = false, threshold = 80, minutes = 15, missing = "missing"
       }
       nodes-cpu = {
-        text      = "The nodes of ${var.region} are busy.", namespace = "AWS/EC2", metric = "CPUUtilization", dimensions = { AutoScalingGroupName = aws_autoscaling_group.node.name }
-        statistic = "Average", below = false, threshold = 70, minutes = 15, missing = "missing"
+        text       = "The nodes of ${var.region} are busy."
+        namespace  = "AWS/EC2"
+        metric     = "CPUUtilization"
+        dimensions = { AutoScalingGroupName = aws_autoscaling_group.node.name }
+        statistic  = "Average", below = false, threshold = 70, minutes = 15, missing = "missing"
       }
       db-volume = {
-        text      = "The database's volume in ${var.region} keeps it waiting.", namespace = "AWS/EBS", metric = "VolumeQueueLength", dimensions = { VolumeId = aws_ebs_volume.db.id }
-        statistic = "Average", below = false, threshold = 32, minutes = 10, missing = "missing"
+        text       = "The database's volume in ${var.region} keeps it waiting."
+        namespace  = "AWS/EBS"
+        metric     = "VolumeQueueLength"
+        dimensions = { VolumeId = aws_ebs_volume.db.id }
+        statistic  = "Average", below = false, threshold = 32, minutes = 10, missing = "missing"
       }
     },
     { for name, a in local.redis_alarms : name => {

@@ -31,7 +31,10 @@ locals {
     local.primary ? { SHORTLINE_DB_INIT = "true" } : { SHORTLINE_DB_INIT_FROM = var.first_region },
     local.several ? {} : { SHORTLINE_DB_ALONE = "true" },
     length(local.databases) < 2 ? {} : {
-      SHORTLINE_DB_PEER = join(",", [for name in sort(keys(local.databases)) : "${name}=${local.databases[name]}:${local.ports.postgres}" if name != var.region])
+      SHORTLINE_DB_PEER = join(",", [
+        for name in sort(keys(local.databases)) : "${name}=${local.databases[name]}:${local.ports.postgres}"
+        if name != var.region
+      ])
     },
   )
   db_data = templatefile("${path.module}/templates/db.yaml.tftpl", {
@@ -53,7 +56,7 @@ resource "aws_ebs_volume" "db" {
   throughput        = var.database.throughput
   encrypted         = true
   kms_key_id        = var.kms_key_arn
-  final_snapshot    = true # whoever deletes it, keeps it
+  final_snapshot    = true # deleting the volume leaves a snapshot
   tags              = merge(local.tags, { Name = "${local.prefix}-db" })
 }
 
@@ -86,7 +89,7 @@ resource "aws_instance" "db" {
   tags = merge(local.tags, { Name = "${local.prefix}-db" })
 
   lifecycle {
-    # A new image or package is for a planned hour, after a switchover: README, "Upgrade".
+    # Change the image or package at a planned time, after a switchover (README, "Upgrade").
     ignore_changes = [ami, user_data_base64]
   }
   depends_on = [aws_route.nat, aws_route_table_association.private]

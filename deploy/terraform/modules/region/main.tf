@@ -1,5 +1,5 @@
-# One region: network, edge nodes behind a balancer, PostgreSQL run by "shortline db", Redis. Every resource says its AWS region,
-# so one provider serves all regions.
+# One region: the network, nodes behind a load balancer, PostgreSQL run by "shortline db", and Redis. Every resource
+# names its AWS region, so one provider serves all regions.
 
 locals {
   here    = var.topology[var.region]
@@ -9,7 +9,8 @@ locals {
   several = length(var.topology) > 1
   tls     = var.certificate_arn != null
 
-  # Addresses that others have to know beforehand are fixed: the voter's in the first zone, the database's in the second.
+  # Others must know two addresses in advance, so they are fixed: the voter's in the first zone, and the database's in
+  # the second.
   private_cidrs = [for i in range(3) : cidrsubnet(local.here.cidr, 4, i)]
   public_cidrs  = [for i in range(3) : cidrsubnet(local.here.cidr, 4, 8 + i)]
   voters        = { for name, r in var.topology : name => cidrhost(cidrsubnet(r.cidr, 4, 0), 10) }
@@ -19,7 +20,18 @@ locals {
 
   places = [for name, r in var.topology : "${name}=${r.at.lat}/${r.at.lng}" if r.at != null]
 
-  ports = { api = 8080, admin = 8081, cluster = 8082, agent = 8083, agent_metrics = 8084, control = 8090, gossip = 7946, postgres = 5432, redis = 6379, dns = 53 }
+  ports = {
+    api           = 8080
+    admin         = 8081
+    cluster       = 8082
+    agent         = 8083
+    agent_metrics = 8084
+    control       = 8090
+    gossip        = 7946
+    postgres      = 5432
+    redis         = 6379
+    dns           = 53
+  }
 }
 
 data "aws_availability_zones" "here" {
@@ -31,7 +43,7 @@ data "aws_availability_zones" "here" {
   }
 }
 
-# Debian 12, as its own makers publish it.
+# The official Debian 12 image.
 data "aws_ssm_parameter" "image" {
   region = local.aws
   name   = "/aws/service/debian/release/12/latest/amd64"

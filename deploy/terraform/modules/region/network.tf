@@ -6,7 +6,7 @@ resource "aws_vpc" "this" {
   tags                 = merge(local.tags, { Name = local.prefix })
 }
 
-# Nobody uses the group that every VPC comes with; without rules nobody can by mistake.
+# The VPC's default group is unused. It has no rules, so nobody can use it by mistake.
 resource "aws_default_security_group" "this" {
   region = local.aws
   vpc_id = aws_vpc.this.id
@@ -103,7 +103,7 @@ resource "aws_route_table_association" "private" {
   route_table_id = aws_route_table.private[count.index].id
 }
 
-# The log goes to its bucket without passing, and paying for, a NAT gateway.
+# The WAL reaches its bucket without the cost of a NAT gateway.
 resource "aws_vpc_endpoint" "s3" {
   region            = local.aws
   vpc_id            = aws_vpc.this.id
@@ -124,8 +124,10 @@ resource "aws_cloudwatch_log_group" "flow" {
 resource "aws_iam_role" "flow" {
   name = "${local.prefix}-flow"
   assume_role_policy = jsonencode({
-    Version   = "2012-10-17"
-    Statement = [{ Effect = "Allow", Principal = { Service = "vpc-flow-logs.amazonaws.com" }, Action = "sts:AssumeRole" }]
+    Version = "2012-10-17"
+    Statement = [
+      { Effect = "Allow", Principal = { Service = "vpc-flow-logs.amazonaws.com" }, Action = "sts:AssumeRole" },
+    ]
   })
   tags = local.tags
 }
@@ -146,7 +148,7 @@ resource "aws_iam_role_policy" "flow" {
 resource "aws_flow_log" "this" {
   region          = local.aws
   vpc_id          = aws_vpc.this.id
-  traffic_type    = "REJECT" # what was refused is what is looked for
+  traffic_type    = "REJECT" # only rejected traffic is of interest
   log_destination = aws_cloudwatch_log_group.flow.arn
   iam_role_arn    = aws_iam_role.flow.arn
   tags            = merge(local.tags, { Name = local.prefix })

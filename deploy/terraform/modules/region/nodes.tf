@@ -1,9 +1,10 @@
 # Edge nodes: the voter, with a fixed address, and a group of others. All are behind the balancer.
 
 locals {
-  join = [for name in sort(keys(local.databases)) : "${local.voters[name]}:${local.ports.gossip}"] # a witness takes no part in it
+  # A witness takes no part in gossip.
+  join = [for name in sort(keys(local.databases)) : "${local.voters[name]}:${local.ports.gossip}"]
 
-  # Settings of every node; what is secret is fetched by the machine. @ADDRESS@ is its own address.
+  # Settings of every node. The machine fetches the secrets itself. @ADDRESS@ is its own address.
   node_env = merge(
     {
       SHORTLINE_REGION           = var.region
@@ -20,11 +21,15 @@ locals {
     },
     local.here.at == null ? {} : { SHORTLINE_REGION_POINT = "${local.here.at.lat},${local.here.at.lng}" },
     length(local.places) == 0 ? {} : { SHORTLINE_PLACES = join(",", local.places) },
-    # Off loopback this port asks for a key with the scope admin, but for metrics and readiness.
+    # Outside loopback, this port requires an admin key, except for metrics and readiness.
     length(var.monitoring_cidrs) == 0 ? {} : { SHORTLINE_ADMIN_LISTEN = ":${local.ports.admin}" },
     !local.several ? {} : {
-      SHORTLINE_CONTROL_VOTERS = join(",", [for name in sort(keys(local.voters)) : "${name}=${local.voters[name]}:${local.ports.control}"])
-      SHORTLINE_DB_AGENTS      = join(",", [for name in sort(keys(local.databases)) : "${name}=${local.databases[name]}:${local.ports.agent}"])
+      SHORTLINE_CONTROL_VOTERS = join(",", [
+        for name in sort(keys(local.voters)) : "${name}=${local.voters[name]}:${local.ports.control}"
+      ])
+      SHORTLINE_DB_AGENTS = join(",", [
+        for name in sort(keys(local.databases)) : "${name}=${local.databases[name]}:${local.ports.agent}"
+      ])
     },
     var.redis == null ? {} : {
       SHORTLINE_REDIS     = "${aws_elasticache_replication_group.this[0].configuration_endpoint_address}:${local.ports.redis}"
@@ -37,7 +42,9 @@ locals {
       SHORTLINE_PUBLIC_ADDR = join(",", aws_eip.balancer[*].public_ip)
     },
   )
-  voter_env = merge(local.node_env, !local.several ? {} : { SHORTLINE_CONTROL_LISTEN = "@ADDRESS@:${local.ports.control}" })
+  voter_env = merge(local.node_env, !local.several ? {} : {
+    SHORTLINE_CONTROL_LISTEN = "@ADDRESS@:${local.ports.control}"
+  })
 
   install = templatefile("${path.module}/templates/install.sh.tftpl", {
     aws_region     = local.aws
@@ -45,9 +52,13 @@ locals {
     package_sha256 = var.package_sha256
     secret_arn     = var.secret_arn
   })
-  node_boot  = { install = local.install, database = "${local.databases[var.region]}:${local.ports.postgres}" }
-  node_data  = templatefile("${path.module}/templates/node.yaml.tftpl", merge(local.node_boot, { env = local.node_env }))
-  voter_data = templatefile("${path.module}/templates/node.yaml.tftpl", merge(local.node_boot, { env = local.voter_env }))
+  node_boot = { install = local.install, database = "${local.databases[var.region]}:${local.ports.postgres}" }
+  node_data = templatefile(
+    "${path.module}/templates/node.yaml.tftpl", merge(local.node_boot, { env = local.node_env }),
+  )
+  voter_data = templatefile(
+    "${path.module}/templates/node.yaml.tftpl", merge(local.node_boot, { env = local.voter_env }),
+  )
 }
 
 resource "aws_instance" "voter" {
@@ -76,7 +87,7 @@ resource "aws_instance" "voter" {
   volume_tags = merge(local.tags, { Name = "${local.prefix}-voter" })
 
   lifecycle {
-    # One voter after the other is replaced by hand, never several at once: README, "Upgrade".
+    # Replace voters by hand, strictly one at a time (README, "Upgrade").
     ignore_changes = [ami, user_data_base64]
   }
   depends_on = [aws_route.nat, aws_route_table_association.private]
@@ -141,7 +152,7 @@ resource "aws_autoscaling_group" "node" {
   region                    = local.aws
   name                      = "${local.prefix}-node"
   min_size                  = var.nodes.count - 1
-  max_size                  = var.nodes.count + 1 # one more while they are renewed
+  max_size                  = var.nodes.count + 1 # one extra while they are replaced
   desired_capacity          = var.nodes.count - 1
   vpc_zone_identifier       = aws_subnet.private[*].id
   target_group_arns         = concat([aws_lb_target_group.api.arn], aws_lb_target_group.dns[*].arn)

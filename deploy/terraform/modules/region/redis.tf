@@ -19,7 +19,7 @@ resource "aws_elasticache_parameter_group" "this" {
   }
   parameter {
     name  = "maxmemory-policy"
-    value = "allkeys-lru" # it is a cache: what is in it can be read again
+    value = "allkeys-lru" # it is a cache, so evicted data can be read again
   }
   tags = local.tags
 }

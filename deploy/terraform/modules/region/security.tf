@@ -1,4 +1,4 @@
-# Who may reach what. Machines may be reached at nothing else: there is no SSH; a shell is had through AWS Systems Manager.
+# Network access rules. No other port is open, not even SSH. Use AWS Systems Manager for a shell.
 
 resource "aws_security_group" "node" {
   region      = local.aws
@@ -40,27 +40,68 @@ locals {
 
   # Each rule: to which group, at which port, by which protocol, from which network or group.
   rules = merge(
-    { for cidr in var.client_cidrs : "clients ${cidr}" => { to = "balancer", port = local.client_port, protocol = "tcp", cidr = cidr } },
-    { for key, protocol in local.dns : "dns ${key}" => { to = "balancer", port = local.ports.dns, protocol = protocol, cidr = "0.0.0.0/0" } },
-    # The balancer keeps the clients' addresses, so its group is who is asked for.
+    {
+      for cidr in var.client_cidrs :
+      "clients ${cidr}" => { to = "balancer", port = local.client_port, protocol = "tcp", cidr = cidr }
+    },
+    {
+      for key, protocol in local.dns :
+      "dns ${key}" => { to = "balancer", port = local.ports.dns, protocol = protocol, cidr = "0.0.0.0/0" }
+    },
+    # The load balancer preserves client addresses, so the rule matches its group instead.
     { "api from the balancer" = { to = "node", port = local.ports.api, protocol = "tcp", group = "balancer" } },
-    { for key, protocol in local.dns : "dns ${key} from the balancer" => { to = "node", port = local.ports.dns, protocol = protocol, group = "balancer" } },
+    {
+      for key, protocol in local.dns :
+      "dns ${key} from the balancer" => { to = "node", port = local.ports.dns, protocol = protocol, group = "balancer" }
+    },
     { "writes from nodes" = { to = "node", port = local.ports.cluster, protocol = "tcp", group = "node" } },
     { "gossip udp from nodes" = { to = "node", port = local.ports.gossip, protocol = "udp", group = "node" } },
     { "gossip tcp from nodes" = { to = "node", port = local.ports.gossip, protocol = "tcp", group = "node" } },
     { "control from nodes" = { to = "node", port = local.ports.control, protocol = "tcp", group = "node" } },
-    { for name, cidr in local.data_cidrs : "writes from ${name}" => { to = "node", port = local.ports.cluster, protocol = "tcp", cidr = cidr } },
-    { for name, cidr in local.data_cidrs : "gossip udp from ${name}" => { to = "node", port = local.ports.gossip, protocol = "udp", cidr = cidr } },
-    { for name, cidr in local.data_cidrs : "gossip tcp from ${name}" => { to = "node", port = local.ports.gossip, protocol = "tcp", cidr = cidr } },
-    { for name, cidr in local.peer_cidrs : "control from ${name}" => { to = "node", port = local.ports.control, protocol = "tcp", cidr = cidr } },
+    {
+      for name, cidr in local.data_cidrs :
+      "writes from ${name}" => { to = "node", port = local.ports.cluster, protocol = "tcp", cidr = cidr }
+    },
+    {
+      for name, cidr in local.data_cidrs :
+      "gossip udp from ${name}" => { to = "node", port = local.ports.gossip, protocol = "udp", cidr = cidr }
+    },
+    {
+      for name, cidr in local.data_cidrs :
+      "gossip tcp from ${name}" => { to = "node", port = local.ports.gossip, protocol = "tcp", cidr = cidr }
+    },
+    {
+      for name, cidr in local.peer_cidrs :
+      "control from ${name}" => { to = "node", port = local.ports.control, protocol = "tcp", cidr = cidr }
+    },
     { "postgres from nodes" = { to = "db", port = local.ports.postgres, protocol = "tcp", group = "node" } },
     { "agent from nodes" = { to = "db", port = local.ports.agent, protocol = "tcp", group = "node" } },
-    # Nodes everywhere write to the primary, standbys follow it, and any voter may command an agent: after a failover that is this region.
-    { for name, cidr in local.data_cidrs : "postgres from ${name}" => { to = "db", port = local.ports.postgres, protocol = "tcp", cidr = cidr } },
-    { for name, cidr in local.peer_cidrs : "agent from ${name}" => { to = "db", port = local.ports.agent, protocol = "tcp", cidr = cidr } },
-    { for cidr in var.monitoring_cidrs : "metrics of nodes from ${cidr}" => { to = "node", port = local.ports.admin, protocol = "tcp", cidr = cidr } },
-    { for cidr in var.monitoring_cidrs : "metrics of the database from ${cidr}" => { to = "db", port = local.ports.agent_metrics, protocol = "tcp", cidr = cidr } },
-    var.redis == null ? {} : { "redis from nodes" = { to = "redis", port = local.ports.redis, protocol = "tcp", group = "node" } },
+    # A failover can make this region the primary. Then all nodes write to it and standbys follow it. Any voter may
+    # command an agent.
+    {
+      for name, cidr in local.data_cidrs :
+      "postgres from ${name}" => { to = "db", port = local.ports.postgres, protocol = "tcp", cidr = cidr }
+    },
+    {
+      for name, cidr in local.peer_cidrs :
+      "agent from ${name}" => { to = "db", port = local.ports.agent, protocol = "tcp", cidr = cidr }
+    },
+    {
+      for cidr in var.monitoring_cidrs :
+      "metrics of nodes from ${cidr}" => { to = "node", port = local.ports.admin, protocol = "tcp", cidr = cidr }
+    },
+    {
+      for cidr in var.monitoring_cidrs :
+      "metrics of the database from ${cidr}" => {
+        to       = "db"
+        port     = local.ports.agent_metrics
+        protocol = "tcp"
+        cidr     = cidr
+      }
+    },
+    var.redis == null ? {} : {
+      "redis from nodes" = { to = "redis", port = local.ports.redis, protocol = "tcp", group = "node" }
+    },
   )
   groups = merge(
     { node = aws_security_group.node.id, db = aws_security_group.db.id, balancer = aws_security_group.balancer.id },
@@ -95,7 +136,9 @@ resource "aws_vpc_security_group_egress_rule" "machines" {
 }
 
 resource "aws_vpc_security_group_egress_rule" "balancer" {
-  for_each = merge({ api = { port = local.ports.api, protocol = "tcp" } }, { for key, protocol in local.dns : "dns ${key}" => { port = local.ports.dns, protocol = protocol } })
+  for_each = merge({ api = { port = local.ports.api, protocol = "tcp" } }, {
+    for key, protocol in local.dns : "dns ${key}" => { port = local.ports.dns, protocol = protocol }
+  })
 
   region                       = local.aws
   security_group_id            = aws_security_group.balancer.id

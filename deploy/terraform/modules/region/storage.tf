@@ -1,4 +1,4 @@
-# The bucket of the database's log and backups.
+# The bucket for the database's WAL and backups.
 
 resource "aws_s3_bucket" "log" {
   region        = local.aws
@@ -44,7 +44,7 @@ resource "aws_s3_bucket_ownership_controls" "log" {
   }
 }
 
-# pgBackRest deletes what is too old; what it deleted stays for a week, in case it was deleted by mistake or malice.
+# pgBackRest deletes expired files. Deleted files stay for a week, in case of a mistake or an attack.
 resource "aws_s3_bucket_lifecycle_configuration" "log" {
   region = local.aws
   bucket = aws_s3_bucket.log.id

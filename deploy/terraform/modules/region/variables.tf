@@ -25,25 +25,34 @@ variable "topology" {
     at         = optional(object({ lat = number, lng = number }))
   }))
   validation {
-    condition     = alltrue([for r in values(var.topology) : can(cidrhost(r.cidr, 0)) && try(tonumber(split("/", r.cidr)[1]) >= 16 && tonumber(split("/", r.cidr)[1]) <= 20, false)])
+    condition = alltrue([
+      for r in values(var.topology) :
+      can(cidrhost(r.cidr, 0)) &&
+      try(tonumber(split("/", r.cidr)[1]) >= 16 && tonumber(split("/", r.cidr)[1]) <= 20, false)
+    ])
     error_message = "topology: cidr must be a network of /16 to /20 such as 10.1.0.0/16."
   }
   validation {
-    condition     = alltrue([for r in values(var.topology) : r.at == null || try(abs(r.at.lat) <= 90 && abs(r.at.lng) <= 180, false)])
+    condition = alltrue([
+      for r in values(var.topology) : r.at == null || try(abs(r.at.lat) <= 90 && abs(r.at.lng) <= 180, false)
+    ])
     error_message = "topology: at is a place such as { lat = 39.04, lng = -77.49 }."
   }
   validation {
-    # Names whose places the program knows. A node of another region does not start without one.
+    # The program knows the locations of these regions. In any other region, a node needs a location to start.
     condition = alltrue([for name, r in var.topology : r.witness || r.at != null || contains([
       "us-east", "us-east-1", "us-east-2", "us-west", "us-west-1", "us-west-2", "us-central", "ca-central-1", "sa-east",
-      "sa-east-1", "eu-west", "eu-west-1", "eu-west-2", "eu-west-3", "eu-central", "eu-central-1", "eu-north-1", "eu-south-1",
-      "me-central", "me-central-1", "me-south-1", "af-south", "af-south-1", "ap-south", "ap-south-1", "ap-southeast", "ap-southeast-1",
-      "ap-southeast-2", "ap-southeast-3", "ap-east-1", "ap-northeast", "ap-northeast-1", "ap-northeast-2", "ap-northeast-3", "au-east",
+      "sa-east-1", "eu-west", "eu-west-1", "eu-west-2", "eu-west-3", "eu-central", "eu-central-1", "eu-north-1",
+      "eu-south-1", "me-central", "me-central-1", "me-south-1", "af-south", "af-south-1", "ap-south", "ap-south-1",
+      "ap-southeast", "ap-southeast-1", "ap-southeast-2", "ap-southeast-3", "ap-east-1", "ap-northeast",
+      "ap-northeast-1", "ap-northeast-2", "ap-northeast-3", "au-east",
     ], name)])
     error_message = "topology: a region that is not named like one of AWS, or us-east, eu-west and the like, needs its place: at = { lat = 39.04, lng = -77.49 }."
   }
   validation {
-    condition     = length(distinct([for r in values(var.topology) : try(cidrsubnet(r.cidr, 0, 0), r.cidr)])) == length(var.topology)
+    condition = (
+      length(distinct([for r in values(var.topology) : try(cidrsubnet(r.cidr, 0, 0), r.cidr)])) == length(var.topology)
+    )
     error_message = "topology: each region needs a network of its own."
   }
   validation {
@@ -138,7 +147,9 @@ variable "monitoring_cidrs" {
   type        = list(string)
   default     = []
   validation {
-    condition     = alltrue([for c in var.monitoring_cidrs : can(cidrhost(c, 0)) && try(tonumber(split("/", c)[1]) >= 8, false)])
+    condition = alltrue([
+      for c in var.monitoring_cidrs : can(cidrhost(c, 0)) && try(tonumber(split("/", c)[1]) >= 8, false)
+    ])
     error_message = "monitoring_cidrs: private networks such as 10.9.0.0/24; metrics are told without a key."
   }
 }
@@ -175,11 +186,19 @@ variable "database" {
   })
   default = {}
   validation {
-    condition     = var.database.volume_gib >= 20 && var.database.iops >= 3000 && var.database.iops <= 16000 && var.database.throughput >= 125 && var.database.throughput <= 1000
+    condition = (
+      var.database.volume_gib >= 20 &&
+      var.database.iops >= 3000 &&
+      var.database.iops <= 16000 &&
+      var.database.throughput >= 125 &&
+      var.database.throughput <= 1000
+    )
     error_message = "database: volume_gib from 20, iops 3000 to 16000, throughput 125 to 1000 (gp3)."
   }
   validation {
-    condition     = alltrue([for k, v in var.database.settings : can(regex("^[a-z_]+$", k)) && can(regex("^[^,='\"\\n]+$", v))])
+    condition = alltrue([
+      for k, v in var.database.settings : can(regex("^[a-z_]+$", k)) && can(regex("^[^,='\"\\n]+$", v))
+    ])
     error_message = "database: settings have plain names, and values without commas, quotes and '='."
   }
   validation {
@@ -197,7 +216,12 @@ variable "redis" {
   })
   default = {}
   validation {
-    condition     = var.redis == null || try(var.redis.masters >= 1 && var.redis.masters <= 500 && var.redis.replicas >= 1 && var.redis.replicas <= 5, false)
+    condition = (
+      var.redis == null ||
+      try(
+        var.redis.masters >= 1 && var.redis.masters <= 500 && var.redis.replicas >= 1 && var.redis.replicas <= 5, false,
+      )
+    )
     error_message = "redis: masters from 1, replicas 1 to 5."
   }
 }

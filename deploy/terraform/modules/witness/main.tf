@@ -1,5 +1,5 @@
-# A witness: a voter without data in a third place, for two regions. It has a public address to fetch packages with, and can be
-# reached from the other regions and by monitoring only.
+# A witness for two regions: a voter without data in a third location. It has a public address for fetching packages.
+# Only the other regions and monitoring can reach it.
 
 locals {
   here   = var.topology[var.region]
@@ -15,12 +15,16 @@ locals {
 
   env = merge(
     {
-      SHORTLINE_WITNESS          = "true"
-      SHORTLINE_REGION           = var.region
-      SHORTLINE_DEPLOYMENT       = var.name
-      SHORTLINE_CONTROL_LISTEN   = "@ADDRESS@:${local.ports.control}"
-      SHORTLINE_CONTROL_VOTERS   = join(",", [for name in sort(keys(local.voters)) : "${name}=${local.voters[name]}:${local.ports.control}"])
-      SHORTLINE_DB_AGENTS        = join(",", [for name in sort(keys(local.databases)) : "${name}=${local.databases[name]}:${local.ports.agent}"])
+      SHORTLINE_WITNESS        = "true"
+      SHORTLINE_REGION         = var.region
+      SHORTLINE_DEPLOYMENT     = var.name
+      SHORTLINE_CONTROL_LISTEN = "@ADDRESS@:${local.ports.control}"
+      SHORTLINE_CONTROL_VOTERS = join(",", [
+        for name in sort(keys(local.voters)) : "${name}=${local.voters[name]}:${local.ports.control}"
+      ])
+      SHORTLINE_DB_AGENTS = join(",", [
+        for name in sort(keys(local.databases)) : "${name}=${local.databases[name]}:${local.ports.agent}"
+      ])
       SHORTLINE_CLUSTER_TLS_CA   = "/etc/shortline/tls/ca.pem"
       SHORTLINE_CLUSTER_TLS_CERT = "/etc/shortline/tls/node.pem"
       SHORTLINE_CLUSTER_TLS_KEY  = "/etc/shortline/tls/node.key"
@@ -35,7 +39,11 @@ locals {
     package_sha256 = var.package_sha256
     secret_arn     = var.secret_arn
   })
-  user_data = templatefile("${path.module}/../region/templates/node.yaml.tftpl", { install = local.install, database = null, env = local.env })
+  user_data = templatefile("${path.module}/../region/templates/node.yaml.tftpl", {
+    install  = local.install
+    database = null
+    env      = local.env
+  })
 }
 
 data "aws_availability_zones" "here" {

@@ -25,15 +25,23 @@ variable "topology" {
     at         = optional(object({ lat = number, lng = number }))
   }))
   validation {
-    condition     = alltrue([for r in values(var.topology) : can(cidrhost(r.cidr, 0)) && try(tonumber(split("/", r.cidr)[1]) >= 16 && tonumber(split("/", r.cidr)[1]) <= 20, false)])
+    condition = alltrue([
+      for r in values(var.topology) :
+      can(cidrhost(r.cidr, 0)) &&
+      try(tonumber(split("/", r.cidr)[1]) >= 16 && tonumber(split("/", r.cidr)[1]) <= 20, false)
+    ])
     error_message = "topology: cidr must be a network of /16 to /20 such as 10.1.0.0/16."
   }
   validation {
-    condition     = alltrue([for r in values(var.topology) : r.at == null || try(abs(r.at.lat) <= 90 && abs(r.at.lng) <= 180, false)])
+    condition = alltrue([
+      for r in values(var.topology) : r.at == null || try(abs(r.at.lat) <= 90 && abs(r.at.lng) <= 180, false)
+    ])
     error_message = "topology: at is a place such as { lat = 39.04, lng = -77.49 }."
   }
   validation {
-    condition     = length(distinct([for r in values(var.topology) : try(cidrsubnet(r.cidr, 0, 0), r.cidr)])) == length(var.topology)
+    condition = (
+      length(distinct([for r in values(var.topology) : try(cidrsubnet(r.cidr, 0, 0), r.cidr)])) == length(var.topology)
+    )
     error_message = "topology: each region needs a network of its own."
   }
   validation {
@@ -80,7 +88,9 @@ variable "monitoring_cidrs" {
   type        = list(string)
   default     = []
   validation {
-    condition     = alltrue([for c in var.monitoring_cidrs : can(cidrhost(c, 0)) && try(tonumber(split("/", c)[1]) >= 8, false)])
+    condition = alltrue([
+      for c in var.monitoring_cidrs : can(cidrhost(c, 0)) && try(tonumber(split("/", c)[1]) >= 8, false)
+    ])
     error_message = "monitoring_cidrs: private networks such as 10.9.0.0/24; metrics are told without a key."
   }
 }

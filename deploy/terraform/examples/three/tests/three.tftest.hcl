@@ -9,7 +9,11 @@ mock_provider "aws" {
     defaults = { partition = "aws" }
   }
   mock_resource "aws_elasticache_replication_group" {
-    defaults = { member_clusters = ["redis-0001-001", "redis-0001-002", "redis-0002-001", "redis-0002-002", "redis-0003-001", "redis-0003-002"] }
+    defaults = {
+      member_clusters = [
+        "redis-0001-001", "redis-0001-002", "redis-0002-001", "redis-0002-002", "redis-0003-001", "redis-0003-002",
+      ]
+    }
   }
 }
 
@@ -24,7 +28,11 @@ variables {
 
 run "apply" {
   assert {
-    condition     = output.url == "https://stores.example.org" && keys(output.voters) == ["ap-southeast", "eu-west", "us-east"] && output.databases.ap-southeast.address == "10.3.16.10"
+    condition = (
+      output.url == "https://stores.example.org" &&
+      keys(output.voters) == ["ap-southeast", "eu-west", "us-east"] &&
+      output.databases.ap-southeast.address == "10.3.16.10"
+    )
     error_message = "Three voters, three databases."
   }
 }

@@ -1,7 +1,8 @@
-// Command gen takes the schemas of what the modules use out of the npm package @cdktf/provider-aws and writes them as JSON.
+// Command gen extracts the schemas that the modules need from the npm package @cdktf/provider-aws, and writes them as
+// JSON.
 //
-// It downloads the package with npm unless -package names a folder that has it. Which resources and data sources are used it
-// reads from the .tf files. It promises to fail rather than to leave out what it does not understand.
+// It downloads the package with npm, unless -package names a folder that has it. It finds the used resources and data
+// sources in the .tf files. It fails on anything that it does not understand, and skips nothing.
 package main
 
 import (
@@ -72,7 +73,7 @@ func run(dir, tf, out string) error {
 	return os.WriteFile(out, text, 0o644)
 }
 
-// format writes a line for each resource, so that a change of one is a change of one line.
+// format writes one line for each resource, so that a changed resource gives a one-line diff.
 func format(f *schema.File) ([]byte, error) {
 	var b bytes.Buffer
 	config, err := json.Marshal(f.Config)

@@ -9,8 +9,8 @@ import (
 	"github.com/shortline/shortline/deploy/terraform/internal/schema"
 )
 
-// reader reads the two files of a resource. index.js tells names, types and what is a block; index.d.ts what is required and
-// which blocks may be repeated. Both are generated, so patterns are enough; what does not fit them is an error.
+// reader reads the two files of a resource. index.js gives names and types, and marks blocks. index.d.ts says what is
+// required and which blocks may repeat. Both are generated, so regular expressions are enough. A mismatch is an error.
 type reader struct {
 	js         string
 	interfaces map[string]map[string]property // by TypeScript name, then by Terraform's name
@@ -51,7 +51,7 @@ func interfaces(dts string) map[string]map[string]property {
 	return out
 }
 
-// between returns what stands after from and before the next to, or "".
+// between returns the text after from and before the next to, or "".
 func between(text, from, to string) string {
 	_, rest, found := strings.Cut(text, from)
 	if !found {
@@ -61,7 +61,8 @@ func between(text, from, to string) string {
 	return "\n" + body
 }
 
-// block makes a block of the entries in body, of the interface that says what is required, and of what is computed in class.
+// block builds a block from the entries in body. The interface named by of says what is required, and class says what
+// is computed.
 func (r *reader) block(body, of, class string) (*schema.Block, error) {
 	b := &schema.Block{Attributes: map[string]schema.Attribute{}, Blocks: map[string]schema.Nested{}}
 	properties := r.interfaces[of]
@@ -109,7 +110,7 @@ func (r *reader) nested(name string) (*schema.Block, error) {
 	return r.block(between(r.js, function, "\n}\n"), name, name+"OutputReference")
 }
 
-// computed adds what class tells and nobody can set.
+// computed adds the read-only attributes of class.
 func (r *reader) computed(b *schema.Block, class string) error {
 	for _, m := range computedPattern.FindAllStringSubmatch(between(r.js, "class "+class+" extends ", "\n}\n"), -1) {
 		name := m[1]

@@ -13,7 +13,13 @@ variables {
   zone_id = "Z123"
   domain  = "stores.example.org"
   endpoints = {
-    us-east = { aws_region = "us-east-1", dns_name = "lb.us-east-1.elb.amazonaws.com", zone_id = "ZLB", tls = true, addresses = ["192.0.2.1", "192.0.2.2", "192.0.2.3"] }
+    us-east = {
+      aws_region = "us-east-1"
+      dns_name   = "lb.us-east-1.elb.amazonaws.com"
+      zone_id    = "ZLB"
+      tls        = true
+      addresses  = ["192.0.2.1", "192.0.2.2", "192.0.2.3"]
+    }
   }
   alarm_topic_arn = "arn:aws:sns:us-east-1:123456789012:alarms"
 }
@@ -24,8 +30,17 @@ run "least_privilege" {
     error_message = "A witness has no database, and so no role for one: ${join(", ", keys(aws_iam_role.machine))}"
   }
   assert {
-    condition = alltrue(flatten([for p in values(aws_iam_role_policy.machine) : [for s in jsondecode(p.policy).Statement :
-    s.Effect == "Allow" && !contains(flatten([s.Resource]), "*") && alltrue([for a in flatten([s.Action]) : !endswith(a, "*")])]]))
+    condition = alltrue(
+      flatten([
+        for p in values(aws_iam_role_policy.machine) :
+        [
+          for s in jsondecode(p.policy).Statement :
+          s.Effect == "Allow" &&
+          !contains(flatten([s.Resource]), "*") &&
+          alltrue([for a in flatten([s.Action]) : !endswith(a, "*")])
+        ]
+      ]),
+    )
     error_message = "No machine may do anything to everything."
   }
   assert {
@@ -37,30 +52,49 @@ run "least_privilege" {
     error_message = "A database writes its region's log."
   }
   assert {
-    condition     = jsondecode(aws_iam_role_policy.machine["witness-node"].policy).Statement[0].Resource == [aws_secretsmanager_secret.region["witness"].arn]
+    condition = (
+      jsondecode(aws_iam_role_policy.machine["witness-node"].policy).Statement[0].Resource ==
+      [aws_secretsmanager_secret.region["witness"].arn]
+    )
     error_message = "A machine reads the secret of its own region."
   }
 }
 
 run "shell" {
   assert {
-    condition     = { for k, a in aws_iam_role_policy_attachment.session : k => a.policy_arn } == { for k in keys(aws_iam_role.machine) : k => "arn:aws:iam::aws:policy/AmazonSSMManagedInstanceCore" }
+    condition = (
+      { for k, a in aws_iam_role_policy_attachment.session : k => a.policy_arn } ==
+      { for k in keys(aws_iam_role.machine) : k => "arn:aws:iam::aws:policy/AmazonSSMManagedInstanceCore" }
+    )
     error_message = "Every machine may speak to AWS Systems Manager."
   }
 }
 
 run "encryption_and_places" {
   assert {
-    condition = aws_iam_service_linked_role.autoscaling.custom_suffix == "shortline" && alltrue([for k in values(aws_kms_key.secrets) :
-    contains([for s in jsondecode(k.policy).Statement : try(s.Principal.AWS, "")], aws_iam_service_linked_role.autoscaling.arn)])
+    condition = (
+      aws_iam_service_linked_role.autoscaling.custom_suffix == "shortline" &&
+      alltrue([
+        for k in values(aws_kms_key.secrets) :
+        contains(
+          [for s in jsondecode(k.policy).Statement : try(s.Principal.AWS, "")],
+          aws_iam_service_linked_role.autoscaling.arn,
+        )
+      ])
+    )
     error_message = "Keys let the role that is made here make volumes."
   }
   assert {
-    condition     = alltrue([for k in values(aws_kms_key.secrets) : k.enable_key_rotation && k.deletion_window_in_days == 30])
+    condition = alltrue([
+      for k in values(aws_kms_key.secrets) : k.enable_key_rotation && k.deletion_window_in_days == 30
+    ])
     error_message = "Keys rotate, and are not gone at once."
   }
   assert {
-    condition     = aws_secretsmanager_secret.region["witness"].region == "us-west-2" && aws_kms_key.secrets["us-east"].region == "us-east-1"
+    condition = (
+      aws_secretsmanager_secret.region["witness"].region == "us-west-2" &&
+      aws_kms_key.secrets["us-east"].region == "us-east-1"
+    )
     error_message = "Everything stands in its region."
   }
   assert {
@@ -71,11 +105,17 @@ run "encryption_and_places" {
 
 run "latency" {
   assert {
-    condition     = aws_route53_record.latency["us-east"].latency_routing_policy[0].region == "us-east-1" && length(aws_route53_record.delegation) == 0
+    condition = (
+      aws_route53_record.latency["us-east"].latency_routing_policy[0].region == "us-east-1" &&
+      length(aws_route53_record.delegation) == 0
+    )
     error_message = "There are records by latency and no delegation."
   }
   assert {
-    condition     = aws_route53_health_check.region["us-east"].type == "HTTPS" && aws_route53_health_check.region["us-east"].resource_path == "/healthz"
+    condition = (
+      aws_route53_health_check.region["us-east"].type == "HTTPS" &&
+      aws_route53_health_check.region["us-east"].resource_path == "/healthz"
+    )
     error_message = "Health is asked for by HTTPS."
   }
   assert {
@@ -89,11 +129,17 @@ run "delegate" {
     dns = "delegate"
   }
   assert {
-    condition     = length(aws_route53_record.latency) == 0 && aws_route53_record.name_server["us-east"].records == toset(["192.0.2.1", "192.0.2.2", "192.0.2.3"])
+    condition = (
+      length(aws_route53_record.latency) == 0 &&
+      aws_route53_record.name_server["us-east"].records == toset(["192.0.2.1", "192.0.2.2", "192.0.2.3"])
+    )
     error_message = "The name server has the balancer's addresses."
   }
   assert {
-    condition     = aws_route53_record.delegation[0].type == "NS" && aws_route53_record.delegation[0].records == toset(["ns-us-east-stores.example.org"])
+    condition = (
+      aws_route53_record.delegation[0].type == "NS" &&
+      aws_route53_record.delegation[0].records == toset(["ns-us-east-stores.example.org"])
+    )
     error_message = "The domain is delegated to them."
   }
 }

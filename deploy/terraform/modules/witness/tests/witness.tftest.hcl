@@ -21,19 +21,32 @@ variables {
 
 run "witness" {
   assert {
-    condition     = aws_instance.this.private_ip == "10.3.0.10" && aws_instance.this.region == "us-west-2" && aws_instance.this.disable_api_termination
+    condition = (
+      aws_instance.this.private_ip == "10.3.0.10" &&
+      aws_instance.this.region == "us-west-2" &&
+      aws_instance.this.disable_api_termination
+    )
     error_message = "It is where the others look for it."
   }
   assert {
-    condition     = local.env.SHORTLINE_WITNESS == "true" && local.env.SHORTLINE_CONTROL_VOTERS == "eu-west=10.2.0.10:8090,us-east=10.1.0.10:8090,witness=10.3.0.10:8090"
+    condition = (
+      local.env.SHORTLINE_WITNESS == "true" &&
+      local.env.SHORTLINE_CONTROL_VOTERS == "eu-west=10.2.0.10:8090,us-east=10.1.0.10:8090,witness=10.3.0.10:8090"
+    )
     error_message = "It votes with the others."
   }
   assert {
-    condition     = !strcontains(local.user_data, "SHORTLINE_POSTGRES=") && strcontains(local.user_data, "s3://packages/shortline_1.0.0_amd64.deb")
+    condition = (
+      !strcontains(local.user_data, "SHORTLINE_POSTGRES=") &&
+      strcontains(local.user_data, "s3://packages/shortline_1.0.0_amd64.deb")
+    )
     error_message = "It knows no database."
   }
   assert {
-    condition     = toset([for r in values(aws_vpc_security_group_ingress_rule.this) : r.cidr_ipv4]) == toset(["10.1.0.0/16", "10.2.0.0/16"])
+    condition = (
+      toset([for r in values(aws_vpc_security_group_ingress_rule.this) : r.cidr_ipv4]) ==
+      toset(["10.1.0.0/16", "10.2.0.0/16"])
+    )
     error_message = "Only the other regions reach it."
   }
   assert {
@@ -47,7 +60,10 @@ run "monitored" {
     monitoring_cidrs = ["10.9.0.0/24"]
   }
   assert {
-    condition     = local.env.SHORTLINE_ADMIN_LISTEN == ":8081" && aws_vpc_security_group_ingress_rule.this["metrics from 10.9.0.0/24"].from_port == 8081
+    condition = (
+      local.env.SHORTLINE_ADMIN_LISTEN == ":8081" &&
+      aws_vpc_security_group_ingress_rule.this["metrics from 10.9.0.0/24"].from_port == 8081
+    )
     error_message = "Prometheus reads the metrics."
   }
 }
