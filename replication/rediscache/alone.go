@@ -8,13 +8,13 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-// noCluster tells whether an error is that of a Redis which is in no cluster.
+// noCluster reports whether err comes from a standalone Redis.
 func noCluster(err error) bool {
 	return err != nil && strings.Contains(err.Error(), "cluster support disabled")
 }
 
-// ProcessHook lets the client take a Redis that is in no cluster for a cluster of one. A node that nobody met, and does not know its own address,
-// leaves it out: it is the one that was asked.
+// ProcessHook makes a standalone Redis look like a cluster of one. It also fills in missing hosts: a node that has met
+// no other does not know its own address, so it must be the node that was asked.
 func (h hook) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
 	return func(ctx context.Context, cmd redis.Cmder) error {
 		err := next(ctx, cmd)

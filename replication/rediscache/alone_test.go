@@ -11,7 +11,7 @@ import (
 	"github.com/shortline/shortline/replication"
 )
 
-// One Redis that is in no cluster caches and counts as a cluster does.
+// A standalone Redis caches and counts like a cluster.
 func TestAlone(t *testing.T) {
 	planet.Need(t)
 	single, err := planet.StartRedisSingle(deadline(t), planet.RedisConfig{})
@@ -39,7 +39,7 @@ func TestAlone(t *testing.T) {
 	}
 }
 
-// A node that does not know its own address is the one that was asked.
+// If a node does not know its own address, the client uses the address that it dialled.
 func TestNodeWithoutAddress(t *testing.T) {
 	h := hook{breaker: &breaker{addr: "10.9.0.1:6379"}}
 	cmd := redis.NewClusterSlotsCmd(t.Context(), "cluster", "slots")

@@ -9,8 +9,8 @@ import (
 	"github.com/shortline/shortline/internal/planet"
 )
 
-// A lookup of five stores, of one cell or of five, that are in Redis or are not. What is missed is in the memory of the
-// process here, so a miss is the price of asking in vain, without the database's own.
+// BenchmarkRows looks up five stores, in one cell or in five, as hits or as misses. The database is an in-process fake,
+// so a miss measures only the wasted request to Redis.
 func BenchmarkRows(b *testing.B) {
 	cluster := sharedCluster(b)
 	w := newWorld()

@@ -14,21 +14,21 @@ import (
 // errSkipped is the outcome of commands for a node that is being skipped.
 var errSkipped = errors.New("the Redis node is skipped after failures in a row")
 
-// breakerConfig: after this many failures in a row a node is skipped, and tried again with one call after each pause.
+// breakerConfig says after how many consecutive failures a node is skipped. One call then probes it after each pause.
 type breakerConfig struct {
 	failures int
 	pause    time.Duration
 }
 
-// breakerState decides whether a node is asked. It is closed while failures is below the limit, else open; probing is
-// half-open: one call is on its way.
+// breakerState is a circuit breaker for one node. It is closed while failures is below the limit, and open otherwise.
+// probing means half-open: one call is in flight.
 type breakerState struct {
 	failures int
 	until    time.Time
 	probing  bool
 }
 
-// allow tells whether to ask the node now; each true is followed by one result.
+// allow reports whether the node may be called now. After each true, call result once.
 func (s *breakerState) allow(cfg breakerConfig, now time.Time) bool {
 	if s.failures < cfg.failures {
 		return true
@@ -40,8 +40,7 @@ func (s *breakerState) allow(cfg breakerConfig, now time.Time) bool {
 	return true
 }
 
-// result takes the outcome of a call that was allowed. Those that were on their way when the node began to be skipped
-// count too: an answer is an answer.
+// result records the outcome of an allowed call. Calls that were in flight when the breaker opened count too.
 func (s *breakerState) result(cfg breakerConfig, now time.Time, ok bool) {
 	s.probing = false
 	if ok {
@@ -56,13 +55,13 @@ func (s *breakerState) result(cfg breakerConfig, now time.Time, ok bool) {
 
 func (s *breakerState) open(cfg breakerConfig) bool { return s.failures >= cfg.failures }
 
-// breakers has a breaker for each node of the cluster: that one node is broken is no reason to skip the others.
+// breakers has one breaker for each node of the cluster, so that a broken node does not affect the others.
 type breakers struct {
 	cfg breakerConfig
 	log *slog.Logger
 
 	mu    sync.Mutex
-	nodes map[string]*breaker // by address, guarded by mu; as many as the cluster ever had while this runs
+	nodes map[string]*breaker // by address, guarded by mu; entries are never removed
 }
 
 // breaker is a breakerState with a lock, for one node.
@@ -71,7 +70,7 @@ type breaker struct {
 	addr  string
 	mu    sync.Mutex
 	state breakerState // guarded by mu
-	asked time.Time    // guarded by mu: when somebody last wanted to ask the node
+	asked time.Time    // guarded by mu: the last call of allow
 }
 
 func (b *breakers) of(addr string) *breaker {
@@ -85,7 +84,7 @@ func (b *breakers) of(addr string) *breaker {
 	return one
 }
 
-// forgotten is how long after the last wish to ask it a node counts as no longer in the cluster.
+// forgotten is how long a node must go without call attempts to count as removed from the cluster.
 const forgotten = time.Minute
 
 // open is the number of nodes that are being skipped.
@@ -124,8 +123,8 @@ func (b *breaker) result(now time.Time, err error) {
 	}
 }
 
-// hook puts a breaker before each pipeline to one node. Single commands, with which the client learns about the cluster,
-// pass.
+// hook applies a node's breaker to each pipeline. Single commands bypass it, because the client uses them to discover
+// the cluster.
 type hook struct{ breaker *breaker }
 
 func (h hook) DialHook(next redis.DialHook) redis.DialHook { return next }
@@ -137,7 +136,7 @@ func (h hook) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.ProcessP
 		}
 		done := false
 		defer func() {
-			if !done { // a panic: the probe must not stay out for ever
+			if !done { // after a panic, the breaker must not stay half-open forever
 				h.breaker.result(time.Now(), errors.New("the client panicked"))
 			}
 		}()
@@ -152,8 +151,8 @@ func (h hook) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.ProcessP
 	}
 }
 
-// failure returns the error that says something about the node, if there is one: not that a key lies elsewhere or is not
-// what was expected.
+// failure returns the first error that is the node's fault, or nil. Redirects and missing or mistyped keys do not
+// count.
 func failure(err error, cmds []redis.Cmder) error {
 	if err != nil && !harmless(err) {
 		return err

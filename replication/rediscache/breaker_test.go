@@ -95,7 +95,7 @@ func TestHook(t *testing.T) {
 	if all.open(now) != 1 || all.open(now.Add(2*forgotten)) != 0 {
 		t.Error("the count of nodes that are skipped is wrong")
 	}
-	// A panic on the way does not keep the probe for ever.
+	// A panic during a probe does not leave the breaker half-open forever.
 	panics := hook{breaker: all.of("b:1")}.ProcessPipelineHook(func(context.Context, []redis.Cmder) error {
 		panic("x")
 	})

@@ -12,7 +12,8 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-// ErrUnreachable says that no Redis node answered at the start. Redis being only a cache, a caller may go on without it.
+// ErrUnreachable means that no Redis node answered at the start. Redis is only a cache, so the caller may continue
+// without it.
 var ErrUnreachable = errors.New("no Redis answers")
 
 const minMajor = 7
@@ -39,9 +40,9 @@ func check(ctx context.Context, cfg Config) error {
 
 func infoOf(ctx context.Context, cfg Config, addr string) (string, error) {
 	client := redis.NewClient(&redis.Options{
-		Addr: addr, Username: cfg.Username, Password: cfg.Password, TLSConfig: cfg.TLS, PoolSize: 1, MaxRetries: -1,
-		DialerRetries: 1,
-		// Each address has its share of the time: one that swallows packets must not use up that of the others.
+		Addr: addr, Username: cfg.Username, Password: cfg.Password, TLSConfig: cfg.TLS,
+		PoolSize: 1, MaxRetries: -1, DialerRetries: 1,
+		// Each address gets only a share of the time, so one that drops packets does not starve the others.
 		DialTimeout: cfg.StartTimeout / 4, ReadTimeout: cfg.StartTimeout / 4, ContextTimeoutEnabled: true,
 		DisableIdentity:          true,
 		MaintNotificationsConfig: noMaintenance,
@@ -53,7 +54,7 @@ func infoOf(ctx context.Context, cfg Config, addr string) (string, error) {
 // rights are what the user needs on every node, as ACL SETUSER takes them.
 const rights = "~" + keyPrefix + "* +info +cluster|info +cluster|slots +asking +get +mget +set +eval +time"
 
-// refusal is for a node that answers, but not what was asked.
+// refusal explains an error response from a node.
 func refusal(cfg Config, addr string, err error) error {
 	text := err.Error()
 	switch {
@@ -66,7 +67,8 @@ func refusal(cfg Config, addr string, err error) error {
 	return fmt.Errorf("the Redis at %s cannot be used now; try again, or start without it: %w", addr, err)
 }
 
-// forbidden tells whether the user lacks a right. To a script Redis says so in words, those of 7.0 or those of later versions.
+// forbidden reports whether the user lacks a permission. For scripts, only the message says so, and its wording changed
+// after Redis 7.0.
 func forbidden(err error) bool {
 	return slices.ContainsFunc([]string{"NOPERM", "The user executing the script", "ACL failure"},
 		func(words string) bool { return strings.Contains(err.Error(), words) })
@@ -82,12 +84,12 @@ func judgeInfo(addr, info string) error {
 	return nil
 }
 
-// markerKey says which database the keys of a deployment belong to. Deployments share a cluster without meeting, because
-// the name is in every key; the marker is for two that have the same name. It may be evicted or flushed: values carry the
-// same, so all that is lost is the early word.
+// markerKey names the key that records which database a deployment's keys belong to. Deployments can share a cluster,
+// because every key contains the deployment's name. The marker detects two deployments with the same name. If it is
+// evicted or flushed, only this early warning is lost, because each value names its database too.
 func (c *Cache) markerKey() string { return keyPrefix + string(c.cfg.Deployment) + ":database" }
 
-// mark leaves the marker or compares with it.
+// mark sets the marker, or checks the existing one.
 func (c *Cache) mark(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, c.cfg.StartTimeout)
 	defer cancel()
@@ -97,9 +99,9 @@ func (c *Cache) mark(ctx context.Context) error {
 		var theirs string
 		theirs, err = c.client.Get(ctx, key).Result()
 		if err == nil && theirs != mine {
-			return fmt.Errorf("the keys %s%s:* in Redis belong to database %q, this one is %q: give this deployment a "+
-				"name of its own, "+
-				"or, if the old database is no more, DEL %s", keyPrefix, c.cfg.Deployment, theirs, mine, key)
+			return fmt.Errorf("the keys %s%s:* in Redis belong to database %q, this one is %q: "+
+				"give this deployment a name of its own, or, if the old database is no more, DEL %s",
+				keyPrefix, c.cfg.Deployment, theirs, mine, key)
 		}
 	}
 	var answer redis.Error
@@ -112,7 +114,7 @@ func (c *Cache) mark(ctx context.Context) error {
 		(strings.HasPrefix(err.Error(), "NOPERM") || strings.HasPrefix(err.Error(), "NOAUTH")):
 		return refusal(c.cfg, c.cfg.Addrs[0], err)
 	}
-	// A node of the cluster is away: that is what the breakers are for.
+	// A node of the cluster is down. The breakers handle that.
 	c.log.Warn("the Redis cluster is not whole; its cache works in part until it is", "err", err)
 	return nil
 }

@@ -83,7 +83,7 @@ func TestStartChecks(t *testing.T) {
 	if !late.usable.Load() {
 		t.Error("a Redis that came up is not used")
 	}
-	// One node that does not answer is no reason not to start.
+	// One unreachable node does not prevent the start.
 	c, err := New(deadline(t), config(t, append([]string{gone.Addr()}, sharedCluster(t).Addrs()...)), newWorld())
 	must(t, err)
 	must(t, c.Close())
@@ -105,7 +105,7 @@ func TestJudgeInfo(t *testing.T) {
 	}
 }
 
-// A node that does not know its database yet does without Redis until it does, and no longer.
+// A node starts to use Redis as soon as it knows its database's id, and not before.
 func TestDatabaseNotKnownAtTheStart(t *testing.T) {
 	w := newWorld()
 	w.put(0)
@@ -153,7 +153,7 @@ func TestDeploymentsShareACluster(t *testing.T) {
 		!strings.Contains(err.Error(), "DEL ") {
 		t.Fatalf("the same name with another database: %v", err)
 	}
-	// The marker is lost, and both run: neither believes the other's values.
+	// The marker is lost, so both run. Each rejects the other's values.
 	must(t, c.client.Del(context.Background(), c.markerKey()).Err())
 	d := start(t, second, b)
 	read(t, d, b, 0)
@@ -178,7 +178,8 @@ func TestDeploymentsShareACluster(t *testing.T) {
 	}
 }
 
-// What the error advises is enough for everything, the client's own questions too. A right that only the counting of rates needs costs that alone.
+// The permissions that the error suggests are enough, also for the client's own commands. If one is missing that only
+// rate limits need, everything else still works.
 func TestRights(t *testing.T) {
 	cluster := sharedCluster(t)
 	everywhere := func(args ...any) {

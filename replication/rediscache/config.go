@@ -18,44 +18,46 @@ import (
 
 // Config sets up a Cache. Addrs, Deployment and CellOf must be given.
 type Config struct {
-	// Addrs are host:port of some nodes of the cluster, through which the others are found, or of the one Redis that there is.
+	// Addrs lists the host:port of a standalone Redis, or of some cluster nodes. The client discovers the others.
 	Addrs              []string
 	Username, Password string
 	TLS                *tls.Config // nil: none
 
 	// Deployment separates the keys of deployments that share a cluster: 1 to 64 of A-Z, a-z, 0-9, '-', '_' and '.'.
 	Deployment shortline.StoreID
-	// Database is what tells this deployment's database from that of another with the same name, such as an id made when it
-	// was created ("": not looked at). It is of the same form as Deployment.
+	// Database tells apart two deployments with the same name, for example by an id created with the database. It has
+	// the same form as Deployment. It is optional.
 	Database shortline.StoreID
-	// DatabaseOf is asked for it where it is not known yet, until it tells; Redis is not used before. Nil: it never will be known.
+	// DatabaseOf, if set, supplies an empty Database. It is retried until it succeeds, and Redis is not used until
+	// then.
 	DatabaseOf func(context.Context) (shortline.StoreID, error)
 	// Lineage is the number of the history that next reads; see SetLineage.
 	Lineage uint64
 
-	// CellOf tells the cell that a store is in; false: it is not known, and the store bypasses Redis. CellOf and MinRev must be
-	// quick and safe to call from several goroutines, and must not call the Cache.
+	// CellOf returns a store's cell. If it returns false, the store bypasses Redis. CellOf and MinRev must be fast and
+	// safe for concurrent use, and must not call the Cache.
 	CellOf func(shortline.StoreID) (geo.Cell, bool)
-	// MinRev tells the rev of a store in the node's memory; what is older in Redis is passed over. false: memory knows no such
-	// store, and it bypasses Redis. Memory must follow the database that next reads. Without MinRev (nil) answers may be
-	// up to TTL old, namely when a change was lost on its way to Redis.
+	// MinRev returns a store's rev in the node's memory. Older values in Redis are ignored. If it returns false, memory
+	// has no such store, and the store bypasses Redis. Memory must follow the database that next reads.
+	//
+	// If MinRev is nil, a change that never reaches Redis leaves answers stale for up to TTL.
 	MinRev func(shortline.StoreID) (rev uint64, ok bool)
 
-	// TTL is how long a value lives, give or take a tenth (1 hour).
+	// TTL is how long a value lives, with 10% jitter (default 1 hour).
 	TTL time.Duration
-	// ReadTimeout bounds a read of Redis (80 ms), WriteTimeout a write (250 ms), StartTimeout the checks at the start (5 s),
-	// NextTimeout a read of next (2 s).
+	// These timeouts bound a read of Redis (default 80 ms), a write (250 ms), the checks at the start (5 s), and a read
+	// of next (2 s).
 	ReadTimeout, WriteTimeout, StartTimeout, NextTimeout time.Duration
-	// Queue is how many fills and changes may wait to be written (4,096); more are dropped.
+	// Queue is how many fills and changes may wait to be written (default 4,096). More are dropped.
 	Queue int
-	// PoolSize is how many connections to one node there are at most (16).
+	// PoolSize limits the connections to one node (default 16).
 	PoolSize int
-	// Failures in a row make a node of the cluster be skipped (5), for Pause (1 s) at a time.
+	// After Failures consecutive failures (default 5), a node is skipped for Pause at a time (default 1 s).
 	Failures int
 	Pause    time.Duration
 
-	// Patient lets New succeed while no Redis answers, or the database is not known. Everything is read from next until Run has found one and checked it, which
-	// it tries every Pause.
+	// Patient lets New succeed while Redis is unreachable or the database is unknown. Run then retries every Pause.
+	// Until it has checked Redis, all reads go to next.
 	Patient bool
 
 	Log        *slog.Logger
@@ -95,9 +97,10 @@ func (c Config) Validate() error {
 	if c.CellOf == nil {
 		faults = append(faults, errors.New("CellOf is not set: without it no store has a key"))
 	}
-	for name, d := range map[string]time.Duration{"TTL": c.TTL, "ReadTimeout": c.ReadTimeout,
-		"WriteTimeout": c.WriteTimeout,
-		"StartTimeout": c.StartTimeout, "NextTimeout": c.NextTimeout, "Pause": c.Pause} {
+	for name, d := range map[string]time.Duration{
+		"TTL": c.TTL, "ReadTimeout": c.ReadTimeout, "WriteTimeout": c.WriteTimeout,
+		"StartTimeout": c.StartTimeout, "NextTimeout": c.NextTimeout, "Pause": c.Pause,
+	} {
 		if d < 0 || d > 0 && d < time.Millisecond {
 			faults = append(faults, fmt.Errorf("%s is %v: give 1 ms or more, or 0 for the default", name, d))
 		}
@@ -110,10 +113,11 @@ func (c Config) Validate() error {
 	return errors.Join(faults...)
 }
 
-// owner stands in every value: two deployments of one name, of which each has its own database, do not believe each other.
+// owner is part of every value. So two deployments with the same name but different databases reject each other's
+// values.
 func (c Config) owner() string { return string(c.Deployment) + "/" + string(c.Database) }
 
 func (c Config) breaker() breakerConfig { return breakerConfig{failures: c.Failures, pause: c.Pause} }
 
-// noMaintenance keeps the client from asking for announcements that only a commercial Redis makes.
+// noMaintenance turns off maintenance notifications, which only commercial Redis offers.
 var noMaintenance = &maintnotifications.Config{Mode: maintnotifications.ModeDisabled}

@@ -15,7 +15,7 @@ import (
 	"github.com/shortline/shortline/internal/planet"
 )
 
-// load reads and changes stores without end, and fails the test if one read fails or is wrong.
+// load reads and changes stores continuously. It fails the test if a read fails or is wrong.
 type load struct {
 	cluster *planet.RedisCluster
 	cache   *Cache
@@ -82,7 +82,7 @@ func (l *load) works(t *testing.T) {
 	l.goesOn(t, func() int { return l.cache.count(hit) })
 }
 
-// goesOn waits until what is counted has grown by a good deal.
+// goesOn waits until count has grown considerably.
 func (l *load) goesOn(t *testing.T, count func() int) {
 	t.Helper()
 	before := count()
@@ -105,7 +105,7 @@ func TestReshardingUnderLoad(t *testing.T) {
 	for round := range 12 {
 		slot, err := l.cache.client.ClusterKeySlot(ctx, l.cache.key(cellOf(round%3*5), storeID(round%3*5))).Result()
 		must(t, err)
-		// The nodes take a moment to agree on who has the slot after it moved before.
+		// After an earlier move, the nodes need a moment to agree on the slot's owner.
 		eventually(t, "the slot moves", func() bool {
 			return l.cluster.MoveSlot(ctx, int(slot), (round+round/3)%3) == nil || t.Failed()
 		})

@@ -10,23 +10,23 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-// Facts are what a node of a Redis Cluster tells of itself to somebody who looks for what is wrong with it.
+// Facts are what a Redis node reports about itself, for diagnosis.
 type Facts struct {
 	Version   string
 	Cluster   bool   // it is in cluster mode
 	State     string // of the cluster: "ok"
 	Unserved  int    // slots of the cluster that have no server
 	MaxMemory string // "0": no limit
-	Policy    string // what it does at the limit
+	Policy    string // the eviction policy
 	// Fault is why it cannot be used, nil if it can.
 	Fault error
 }
 
-// Inspect asks one node. The error is that it does not answer.
+// Inspect collects one node's Facts. It returns an error if the node does not answer.
 func Inspect(ctx context.Context, cfg Config, addr string) (f Facts, err error) {
 	cfg = cfg.withDefaults()
 	info, err := infoOf(ctx, cfg, addr)
-	if cfg.TLS != nil && errors.Is(err, syscall.ECONNRESET) { // which may overtake the alert that says so
+	if cfg.TLS != nil && errors.Is(err, syscall.ECONNRESET) { // the reset may arrive before the TLS alert
 		err = fmt.Errorf("%w: it may refuse this node's certificate", err)
 	}
 	if err != nil {
@@ -47,7 +47,7 @@ func Inspect(ctx context.Context, cfg Config, addr string) (f Facts, err error) 
 	return f, nil
 }
 
-// infoFields reads what INFO and CLUSTER INFO answer.
+// infoFields parses the response to INFO or CLUSTER INFO.
 func infoFields(text string) map[string]string {
 	fields := map[string]string{}
 	for line := range strings.Lines(text) {

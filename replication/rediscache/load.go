@@ -7,21 +7,21 @@ import (
 	"github.com/shortline/shortline/replication"
 )
 
-// landing is where the row of a store comes down that somebody waits for. It exists while there are such, so there are
-// never more of them than stores asked for at the moment.
+// landing receives a store's row for the callers that wait for it. It exists only while they wait, so there is at most
+// one for each store being requested.
 type landing struct {
 	waiting int
 	row     replication.Row
 	exists  bool
-	// floor is the greatest rev that a change had since the landing exists: a row that is older was read before it, and must
-	// not be written to Redis behind it.
+	// floor is the greatest version of a change since the landing was created. An older row was read before that
+	// change, and must not be written to Redis after it.
 	floor version
-	// bad is the SHA-1 of what was found in Redis in place of a value, for the fill to replace it; "": nothing was.
+	// bad is the SHA-1 of an invalid value found in Redis, so that the fill can replace it. It is "" if there was none.
 	bad string
 }
 
-// load reads stores from next and lets a fill follow. What memory knew when the call began is in what it returns, also if
-// it had to wait for a read that another caller began earlier.
+// load reads stores from next and queues fills. The result is at least as new as memory was when the call began, even
+// if load joined another caller's earlier read.
 func (c *Cache) load(
 	ctx context.Context, missing []*wanted, bad map[shortline.StoreID]string,
 ) ([]replication.Row, error) {
@@ -38,7 +38,7 @@ func (c *Cache) load(
 	if len(behind) == 0 {
 		return rows, nil
 	}
-	// The next read of these stores begins after this call did, whoever begins it, and next is not behind memory.
+	// One retry is enough. Any further read begins after this call did, and next is never behind memory.
 	if err := c.loader.Load(ctx, behind, func([]replication.Row) {}); err != nil {
 		return nil, err
 	}
@@ -73,7 +73,7 @@ func (c *Cache) leave(missing []*wanted) {
 	}
 }
 
-// collect returns what came down, and which stores memory knew to be newer or to exist.
+// collect returns the rows that arrived, and the stores whose row is older than memory or wrongly missing.
 func (c *Cache) collect(missing []*wanted) (rows []replication.Row, behind []shortline.StoreID) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -91,10 +91,11 @@ func (c *Cache) collect(missing []*wanted) (rows []replication.Row, behind []sho
 	return rows, behind
 }
 
-// source is what the Loader reads: next, with what follows a read.
+// source wraps next for the Loader. After each read it delivers the rows and queues fills.
 type source struct{ c *Cache }
 
-// Rows reads from next. The lineage is that of before the read: if it changes meanwhile, the rows may be of the former.
+// Rows reads from next. It takes the lineage before the read. If the lineage changes meanwhile, the rows may belong to
+// the old one.
 func (s source) Rows(ctx context.Context, ids []shortline.StoreID) ([]replication.Row, error) {
 	c := s.c
 	lineage := c.lineage.Load()
@@ -110,7 +111,8 @@ func (s source) Rows(ctx context.Context, ids []shortline.StoreID) ([]replicatio
 		}
 	}
 	for _, row := range rows {
-		row.Queue, row.QueueRev, row.Notes = nil, 0, nil // live state has its own way; the one read here would be found in some answers only
+		// Live state reaches memory through the feed. If it were kept here, only cache misses would have it.
+		row.Queue, row.QueueRev, row.Notes = nil, 0, nil
 		l := c.landings[row.Store.ID]
 		if l == nil || row.Deleted { // the caller who began the read went away
 			continue
@@ -133,13 +135,12 @@ func (c *Cache) fillLocked(l *landing, v version) {
 	}
 }
 
-// Apply brings changes to Redis; the feed calls it with every change, in its order, shortly before or after memory takes
-// them. It neither blocks nor fails: what finds the queue full, or Redis not answering, is dropped. That is safe, because
-// readers hold every value against their own memory, and without a change in between the value lives for TTL at most.
+// Apply sends changes to Redis. The feed calls it with every change, in order, just before or after memory applies
+// them. It never blocks or fails. It drops changes if the queue is full or Redis does not answer. That is safe, because
+// readers check every value against their own memory, and a stale value expires after TTL.
 //
-// A store that CellOf no longer knows is passed over; so if memory takes changes first, no tombstone is written for a
-// deleted store, and a moved one leaves its value under the former cell. Nobody whose memory took the change looks at
-// either.
+// Apply skips a store that CellOf no longer knows. So if memory applies changes first, a deleted store gets no
+// tombstone, and a moved store leaves its value under the old cell. A node whose memory has the change reads neither.
 func (c *Cache) Apply(ctx context.Context, changes []shortline.Change) {
 	lineage := c.lineage.Load()
 	for i := range changes {
@@ -155,7 +156,7 @@ func (c *Cache) Apply(ctx context.Context, changes []shortline.Change) {
 			id, v.store = store.ID, &store
 		}
 		cell, known := c.cfg.CellOf(id)
-		// In one step: a fill either is in the queue already, and this comes after it, or sees the floor and stays away.
+		// Do both under one lock. A fill is then either queued before this change, or sees the floor and is dropped.
 		c.mu.Lock()
 		if l := c.landings[id]; l != nil && (l.floor.lineage < lineage || l.floor.rev < ch.Rev) {
 			l.floor = v.version

@@ -18,7 +18,7 @@ import (
 	"github.com/shortline/shortline/replication"
 )
 
-// shared is the cluster of the tests that leave it whole; the others start their own.
+// shared is the cluster for tests that do not break it. Other tests start their own.
 var shared struct {
 	once    sync.Once
 	cluster *planet.RedisCluster
@@ -44,7 +44,7 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// quiet keeps the client's complaints about servers that are meant to be down out of the tests' output.
+// quiet discards the client's logs about servers that the tests stop on purpose.
 type quiet struct{}
 
 func (quiet) Printf(context.Context, string, ...any) {}
@@ -97,7 +97,7 @@ type world struct {
 	past  map[shortline.StoreID][]replication.Row // by rev-1; a deleted one has no name
 	fail  error
 	reads int
-	pause func() // called before an answer that has been read already
+	pause func() // called between reading the rows and returning them
 }
 
 func newWorld() *world {
@@ -224,7 +224,7 @@ func anyCell(id shortline.StoreID) (geo.Cell, bool) {
 	return cellOf(max(i, 0)), i >= 0
 }
 
-// config is for tests that are not about time: Redis on a busy machine may be slow and yet be right.
+// config is for tests that do not measure time. On a busy machine, Redis may be slow and still correct.
 func config(t testing.TB, addrs []string) Config {
 	return Config{Addrs: addrs, Deployment: deploymentOf(t), CellOf: anyCell, ReadTimeout: 5 * time.Second,
 		WriteTimeout: 5 * time.Second,

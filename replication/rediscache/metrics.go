@@ -6,7 +6,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// outcome is what became of one store that was asked for.
+// outcome is the result of looking up one store.
 type outcome int
 
 const (
@@ -26,12 +26,12 @@ var outcomeNames = [outcomes]string{
 	"hit", "absent", "outdated", "lineage", "tombstone", "garbage", "failed", "skipped", "bypassed",
 }
 
-// writeOutcome is what became of one fill or change.
+// writeOutcome is the result of writing one fill or change.
 type writeOutcome int
 
 const (
 	stored     writeOutcome = iota
-	replaced                // over something that was not ours
+	replaced                // it overwrote something that was not ours
 	kept                    // Redis had the same or a newer one
 	overtaken               // a fill that was older than a change
 	dropped                 // the queue was full

@@ -1,16 +1,17 @@
-// Package rediscache keeps store details in Redis, alone or a cluster, in front of the database that a node reads them from.
+// Package rediscache caches store details in Redis, in front of a node's database. Redis may be standalone or a
+// cluster.
 //
-// It promises that Redis only ever makes reads cheaper: an answer is never older than what the node's memory knew when it
-// was asked for, whatever Redis holds, loses, refuses or delays, and a read fails only if the database fails. Three things
-// see to that, and none relies on the others:
+// It promises that Redis only makes reads cheaper. An answer is never older than the node's memory was at the time of
+// the request, whatever Redis holds, loses, refuses or delays. A read fails only if the database fails. Three
+// independent safeguards ensure this:
 //
-//   - A value says of which deployment, lineage and rev it is, and is used only if all of them suit the reader. So it does
-//     no harm if a change never reaches Redis: those who know of the change pass over the old value, and those who do not
-//     are answered as of their own memory.
-//   - Redis replaces a value only by one of a greater (lineage, rev); a fill that is late loses against a change.
-//   - A fill that was read from the database before a change is not written after it by the same node.
+//   - A value names its deployment, lineage and rev. A reader uses it only if all three fit. So a change that never
+//     reaches Redis does no harm. Nodes that have the change ignore the old value, and other nodes get an answer that
+//     matches their own memory.
+//   - Redis replaces a value only with one of a greater (lineage, rev). So a late fill cannot overwrite a change.
+//   - If a node read a row before a change, it does not write that row to Redis after the change.
 //
-// It must not know what serves the stores, nor how changes travel: it is told of both through Config and Apply.
+// The package must not know what serves the stores or how changes travel. It gets both through Config and Apply.
 package rediscache
 
 import (
@@ -40,13 +41,13 @@ type Cache struct {
 	pending atomic.Int64 // jobs in the queue or being written
 	lineage atomic.Uint64
 	usable  atomic.Bool           // Redis has been checked
-	fault   atomic.Pointer[error] // why it is not usable, as found last
+	fault   atomic.Pointer[error] // the last reason why it is not usable
 	served  atomic.Int64          // slots that had a server at the last Check
 	owner   string
 	metrics *metrics
 	log     *slog.Logger
 
-	// mu makes one step of looking at landings and adding to the queue: see Apply. No I/O happens under it.
+	// mu makes checking landings and adding to the queue one atomic step: see Apply. No I/O happens under it.
 	mu       sync.Mutex
 	landings map[shortline.StoreID]*landing // guarded by mu
 
@@ -58,9 +59,9 @@ type Cache struct {
 
 var _ replication.Details = (*Cache)(nil)
 
-// New connects to Redis, makes sure that it can be used, and returns a Cache of what next reads. It starts nothing: until
-// Run is called nothing is written to Redis. The error says what to do; it wraps ErrUnreachable if Redis did not answer and
-// the Config is not Patient.
+// New connects to Redis, checks it, and returns a Cache in front of next. It starts nothing, and no store is written to
+// Redis until Run is called. An error says what to do. It wraps ErrUnreachable if Redis did not answer and the Config
+// is not Patient.
 func New(ctx context.Context, cfg Config, next replication.Details) (*Cache, error) {
 	cfg = cfg.withDefaults()
 	if err := cfg.Validate(); err != nil {
@@ -90,7 +91,7 @@ func New(ctx context.Context, cfg Config, next replication.Details) (*Cache, err
 	return c, nil
 }
 
-// errNoDatabase says that it is not known yet of which database the keys would be.
+// errNoDatabase means that the database's id is not known yet.
 var errNoDatabase = errors.New("the database has not told which one it is")
 
 // prepare checks that Redis can be used and is ours.
@@ -102,7 +103,7 @@ func (c *Cache) prepare(ctx context.Context) (err error) {
 			return fmt.Errorf("%w: %w", errNoDatabase, errors.Join(err, bad))
 		}
 		c.cfg.Database = id
-		c.owner = c.cfg.owner() // nobody looks at it before usable is set
+		c.owner = c.cfg.owner() // nobody reads it before usable is set
 	}
 	err = check(ctx, c.cfg)
 	if err == nil {
@@ -115,7 +116,7 @@ func (c *Cache) prepare(ctx context.Context) (err error) {
 	return err
 }
 
-// seek waits for Redis, if it could not be used so far, until ctx ends. What is wrong with it is logged when it is new.
+// seek retries until Redis is usable or ctx ends. If Redis answers but is unusable, it logs each new reason.
 func (c *Cache) seek(ctx context.Context) {
 	ticker := time.NewTicker(c.cfg.Pause)
 	defer ticker.Stop()
@@ -138,7 +139,7 @@ func (c *Cache) seek(ctx context.Context) {
 	}
 }
 
-// Check asks every master and tells what is missing; nil: nothing is.
+// Check asks every master. It returns an error that says what is missing, or nil.
 func (c *Cache) Check(ctx context.Context) error {
 	if !c.usable.Load() {
 		c.served.Store(0)
@@ -146,7 +147,7 @@ func (c *Cache) Check(ctx context.Context) error {
 	}
 	var mu sync.Mutex
 	var fault error // guarded by mu: the last one
-	served := -1    // guarded by mu: the least that a master tells
+	served := -1    // guarded by mu: the lowest count that a master reports
 	err := c.client.ForEachMaster(ctx, func(ctx context.Context, node *redis.Client) error {
 		text, err := node.ClusterInfo(ctx).Result()
 		state, n := clusterState(text)
@@ -158,7 +159,7 @@ func (c *Cache) Check(ctx context.Context) error {
 		switch {
 		case err != nil:
 			fault = fmt.Errorf("ask the Redis at %s: %w", node.Options().Addr, err)
-			return nil // the others know more
+			return nil // the other masters can still report
 		case state != "ok" && fault == nil:
 			fault = fmt.Errorf("the state of the cluster is %q, says the Redis at %s", state, node.Options().Addr)
 		}
@@ -175,10 +176,10 @@ func (c *Cache) Check(ctx context.Context) error {
 	return fault
 }
 
-// errUnserved is the fault of a cluster that goes on without some of its slots.
+// errUnserved means that the cluster runs without some of its slots.
 var errUnserved = errors.New("the cluster goes on without")
 
-// slots is how many a Redis Cluster has.
+// slots is the number of hash slots in a Redis Cluster.
 const slots = 16384
 
 // clusterState reads the answer to CLUSTER INFO: the state, and how many slots have a server.
@@ -188,12 +189,11 @@ func clusterState(text string) (state string, served int) {
 	return fields["cluster_state"], served
 }
 
-// Missing is the part of the cluster's slots that had no server at the last Check.
+// Missing returns the fraction of slots that had no server at the last Check.
 func (c *Cache) Missing() float64 { return 1 - float64(c.served.Load())/slots }
 
-// SetLineage makes values of older lineages misses from now on. It is called when the database that next reads follows
-// the new history and not before: what is read from next afterwards is taken to be of this lineage. A smaller number than
-// the present one changes nothing.
+// SetLineage turns values of older lineages into misses. Call it only when the database behind next follows the new
+// history, because later reads are labelled with this lineage. A smaller number than the current one is ignored.
 func (c *Cache) SetLineage(n uint64) {
 	for {
 		old := c.lineage.Load()
@@ -203,19 +203,19 @@ func (c *Cache) SetLineage(n uint64) {
 	}
 }
 
-// Close closes the connections. Rows goes on answering from next.
+// Close closes the connections. Rows keeps answering from next.
 func (c *Cache) Close() error { return c.client.Close() }
 
-// newClient sets the client up to give up early: whatever takes longer than a read of the database is of no use.
+// newClient creates a client with short timeouts. A cache that is slower than the database is useless.
 func newClient(cfg Config, b *breakers) *redis.ClusterClient {
 	slowest := max(cfg.ReadTimeout, cfg.WriteTimeout)
 	return redis.NewClusterClient(&redis.ClusterOptions{
 		Addrs: cfg.Addrs, Username: cfg.Username, Password: cfg.Password, TLSConfig: cfg.TLS,
-		// The context has the deadline of the call; these bound what the client does by itself.
-		ContextTimeoutEnabled: true, DialTimeout: slowest, ReadTimeout: slowest, WriteTimeout: slowest,
-		PoolTimeout:   slowest,
+		// The context bounds each call. These timeouts bound the client's background work.
+		ContextTimeoutEnabled: true,
+		DialTimeout:           slowest, ReadTimeout: slowest, WriteTimeout: slowest, PoolTimeout: slowest,
 		DialerRetries: 1, MinRetryBackoff: time.Millisecond, MaxRetryBackoff: 8 * time.Millisecond,
-		// After a failover the client asks the node that is gone until it loads the cluster's state again.
+		// After a failover, the client keeps calling the dead node until it reloads the cluster's state.
 		ClusterStateReloadInterval: time.Second,
 		PoolSize:                   cfg.PoolSize,
 		DisableIdentity:            true, DisableRoutingPolicies: true,

@@ -20,16 +20,16 @@ type wanted struct {
 	cell    geo.Cell // zero: it bypasses Redis
 	minRev  uint64   // as memory had it when the call began
 	known   bool     // whether memory knows the store
-	landing *landing // where what is read from next comes down
+	landing *landing // receives the row from next
 }
 
-// Rows returns those of the stores that exist, in no particular order: from Redis what is there and not older than memory,
-// the rest from next. Only an error of next, or the end of ctx, is an error. The rows have no queue.
+// Rows returns the requested stores that exist, in no particular order and without queues. It uses values in Redis that
+// are not older than memory, and reads the rest from next. It fails only if next fails or ctx ends.
 func (c *Cache) Rows(ctx context.Context, ids []shortline.StoreID) ([]replication.Row, error) {
 	lineage := c.lineage.Load()
 	rows := make([]replication.Row, 0, len(ids))
 	seen := make(map[shortline.StoreID]bool, len(ids))
-	var cells []geo.Cell // in the order they were met
+	var cells []geo.Cell // in order of first use
 	byCell := map[geo.Cell][]*wanted{}
 	var missing []*wanted
 	for _, id := range ids {
@@ -70,7 +70,7 @@ func (c *Cache) want(id shortline.StoreID) *wanted {
 	w := &wanted{id: id}
 	if c.cfg.MinRev != nil {
 		w.minRev, w.known = c.cfg.MinRev(id)
-		if !w.known { // deleted, as far as memory knows: Redis may hold it still
+		if !w.known { // memory says that it is deleted, but Redis may still have it
 			return w
 		}
 	}
@@ -80,13 +80,12 @@ func (c *Cache) want(id shortline.StoreID) *wanted {
 	return w
 }
 
-// lookUp asks Redis with one MGET a cell, all in one round trip. It adds the values that are not ours to bad, by their
-// SHA-1.
+// lookUp sends one MGET per cell, all in one round trip. It records the SHA-1 of each invalid value in bad.
 func (c *Cache) lookUp(
 	ctx context.Context, lineage uint64, cells []geo.Cell, byCell map[geo.Cell][]*wanted,
 	bad map[shortline.StoreID]string,
 ) (rows []replication.Row, missing []*wanted) {
-	// Without the caller's deadline: that a caller gave up says nothing about Redis.
+	// Ignore the caller's deadline. A caller that gives up must not count as a failure of Redis.
 	bounded, cancel := context.WithTimeout(context.WithoutCancel(ctx), c.cfg.ReadTimeout)
 	defer cancel()
 	pipe := c.client.Pipeline()
@@ -130,8 +129,8 @@ func (c *Cache) lookUp(
 	return rows, missing
 }
 
-// judge says what a reply is worth. A tombstone is no answer: that a store is gone is for the database to say, for it may
-// have come back. A key that does not hold a string looks like one that is not there; a fill replaces it.
+// judge classifies a reply. A tombstone is a miss: the store may have come back, and only the database knows. A key
+// that holds no string looks absent, and a fill replaces it.
 func (c *Cache) judge(w *wanted, lineage uint64, reply any) (replication.Row, outcome) {
 	text, ok := reply.(string)
 	if !ok {

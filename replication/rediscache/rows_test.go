@@ -48,7 +48,7 @@ func TestMissesFillAndHitsSpareTheDatabase(t *testing.T) {
 	if _, err := c.Rows(ctx, []shortline.StoreID{storeID(0), storeID(9)}); !errors.Is(err, w.fail) {
 		t.Errorf("a miss without the database: %v", err)
 	}
-	read(t, c, w, 0, 1) // hits need none
+	read(t, c, w, 0, 1) // hits need no database
 }
 
 func TestMemoryDecidesWhatIsTooOld(t *testing.T) {
@@ -70,7 +70,7 @@ func TestMemoryDecidesWhatIsTooOld(t *testing.T) {
 	if c.count(hit) != 1 {
 		t.Errorf("%d hits", c.count(hit))
 	}
-	mem.take(w.remove(0)) // neither does the delete
+	mem.take(w.remove(0)) // the delete does not reach Redis either
 	read(t, c, w, 0)
 	if c.count(bypassed) != 1 {
 		t.Errorf("%d bypassed", c.count(bypassed))
@@ -100,7 +100,7 @@ func TestChangesReachRedis(t *testing.T) {
 	if c.count(tombstone) != 1 {
 		t.Errorf("%d tombstones", c.count(tombstone))
 	}
-	// A fill from before the delete comes late, and one of another node's.
+	// Another node's fill from before the delete arrives late.
 	old, _ := w.at(storeID(0), 1)
 	c.write(ctx, []job{{kind: fill, id: storeID(0), cell: cellOf(0), value: value{version{0, 1}, &old.Store}}})
 	read(t, c, w, 0)
@@ -142,7 +142,7 @@ func TestLineages(t *testing.T) {
 	if c.count(otherLineage) != 1 || c.count(hit) != 1 {
 		t.Fatalf("%d of another lineage, %d hits", c.count(otherLineage), c.count(hit))
 	}
-	// A node that has not heard of the fork neither believes the value nor replaces it.
+	// A node that does not know of the fork neither uses the value nor replaces it.
 	read(t, old, w, 0)
 	settle(t, old)
 	read(t, c, fork, 0)
@@ -210,7 +210,7 @@ func TestGarbageIsPassedOverAndReplaced(t *testing.T) {
 			}
 		})
 	}
-	// Garbage that another node has replaced meanwhile is not there to be replaced: versions decide again.
+	// If another node has already replaced the garbage, versions decide again.
 	newer := encoded(c.owner, &row.Store, 0, 3)
 	must(t, c.client.Set(ctx, key, newer, 0).Err())
 	c.write(ctx,
@@ -248,8 +248,8 @@ func (g gate) pass() {
 	<-g.open
 }
 
-// A change comes while the database is being read, and what it wrote is evicted: the row that was read is older, and must
-// not stay behind in Redis.
+// A change arrives during a database read, and its value is then evicted. The row that was read is stale and must not
+// end up in Redis.
 func TestFillDoesNotFollowTheChangeThatOvertookIt(t *testing.T) {
 	w := newWorld()
 	w.put(0)
@@ -275,7 +275,7 @@ func TestFillDoesNotFollowTheChangeThatOvertookIt(t *testing.T) {
 	}
 }
 
-// A caller who knows of a change waits for a read that began before it: the answer must have the change all the same.
+// A caller that knows of a change joins a read that began before the change. Its answer must still have the change.
 func TestSharedReadIsNotTooOld(t *testing.T) {
 	w, mem := newWorld(), newMemory()
 	mem.take(w.put(0))
@@ -382,7 +382,7 @@ func TestStoresWithoutCellBypass(t *testing.T) {
 	}
 }
 
-// Frozen nodes cost a few timeouts, then nothing; and they are found when they are back.
+// Frozen nodes cost a few timeouts and are then skipped. They are used again when they recover.
 func TestFrozenClusterIsSkipped(t *testing.T) {
 	cluster := ownCluster(t, planet.RedisConfig{})
 	w := newWorld()

@@ -9,8 +9,8 @@ import (
 	"github.com/shortline/shortline/internal/demo"
 )
 
-// BenchmarkSize tells what a store takes in Redis with its key: 12,000 demo stores. It is for capacity planning
-// (docs/performance.md), not for speed: run it once with -benchtime 1x.
+// BenchmarkSize measures the Redis memory per store, key included, with 12,000 demo stores. It is for capacity planning
+// (docs/performance.md), not for speed. Run it once, with -benchtime 1x.
 func BenchmarkSize(b *testing.B) {
 	cluster := sharedCluster(b)
 	must(b, cluster.FlushAll(deadline(b)))

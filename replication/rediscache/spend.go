@@ -11,9 +11,9 @@ import (
 	"github.com/shortline/shortline/replication"
 )
 
-// spendScript adds to what a client has used and returns by how much it is ahead, in microseconds. By Redis' clock: those of nodes differ.
-// Never more than the burst is kept, so that whoever was let in past a limit does not pay for long. A number as text has 14 digits in Lua
-// unless it is told otherwise.
+// spendScript adds to a client's usage and returns how far the client is ahead of its rate, in microseconds. It uses
+// the Redis clock, because the nodes' clocks differ. Usage is capped at the burst, so a client that slipped past a
+// limit is not blocked for long. The explicit format is needed because Lua prints only 14 digits by default.
 var spendScript = `local t = redis.call('TIME')
 local now = t[1] * 1000000 + t[2]
 local at = tonumber(redis.call('GET', KEYS[1]) or 0)
@@ -22,14 +22,14 @@ at = math.min(at + ARGV[1] * ARGV[2], now + ARGV[2] * ARGV[3])
 redis.call('SET', KEYS[1], string.format('%.0f', at), 'PX', math.ceil((at - now) / 1000) + 1000)
 return at - now`
 
-// spending marks the context of Spend, for the breakers: that Redis refuses to count says nothing about the cache.
+// spending marks the context of Spend for the breakers. If Redis refuses to count, the cache may still work.
 type spending struct{}
 
 // errNotUsable says that Redis has not been checked yet.
 var errNotUsable = errors.New("the cache in Redis cannot be used at the moment")
 
-// Spend counts what clients have used in the whole region, in one round trip to each node of Redis, and returns for each by how much it is
-// ahead of what it may use, at most Burst times Every. An error means that some or all were not counted.
+// Spend adds to the clients' usage for the whole region, in one round trip to each Redis node. It returns how far each
+// client is ahead of its rate, at most Burst times Every. An error means that some or all were not counted.
 func (c *Cache) Spend(ctx context.Context, used []replication.Spending) ([]time.Duration, error) {
 	if !c.usable.Load() {
 		return nil, errNotUsable
@@ -56,7 +56,7 @@ func (c *Cache) Spend(ctx context.Context, used []replication.Spending) ([]time.
 	return ahead, nil
 }
 
-// trySpending says once what the user lacks where Redis refuses to count. It is no reason to do without the cache.
+// trySpending logs the needed permissions once if Redis refuses to count. The cache is still used.
 func (c *Cache) trySpending(ctx context.Context) {
 	_, err := c.Spend(ctx, []replication.Spending{{Subject: "nobody", Every: time.Second, Burst: 1}})
 	if err != nil && forbidden(err) {

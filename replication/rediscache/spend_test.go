@@ -8,7 +8,7 @@ import (
 	"github.com/shortline/shortline/replication"
 )
 
-// What two nodes tell of one client adds up, by Redis' clock, up to the burst and no further; with Redis gone it is an error, in time.
+// A client's usage at two nodes adds up by the Redis clock, capped at the burst. Without Redis, Spend fails promptly.
 func TestSpend(t *testing.T) {
 	cluster := sharedCluster(t)
 	one, two := start(t, config(t, cluster.Addrs()), newWorld()), start(t, config(t, cluster.Addrs()), newWorld())
@@ -22,7 +22,7 @@ func TestSpend(t *testing.T) {
 	}
 	near := func(what string, got, want time.Duration) {
 		t.Helper()
-		if got > want || got < want-30*time.Second { // some of it has come due meanwhile
+		if got > want || got < want-30*time.Second { // some of it has expired meanwhile
 			t.Errorf("%s: %v ahead, want %v", what, got, want)
 		}
 	}

@@ -29,7 +29,7 @@ type node struct {
 	feed   chan shortline.Change
 }
 
-// storm is nodes on one Redis and one database, of which everything happens at once.
+// storm runs several nodes concurrently on one Redis and one database.
 type storm struct {
 	world   *world
 	cluster *planet.RedisCluster
@@ -56,7 +56,7 @@ func newStorm(t *testing.T, prepare func(*Cache)) *storm {
 	return s
 }
 
-// nap lets others go first, now and then for long.
+// nap yields to other goroutines, sometimes for long.
 func nap() {
 	if n := rand.IntN(4); n > 0 {
 		time.Sleep(rand.N(time.Duration(n*n) * 200 * time.Microsecond))
@@ -75,8 +75,8 @@ func (s *storm) fault(f string, args ...any) {
 	s.faults = append(s.faults, fmt.Sprintf(f, args...))
 }
 
-// blow makes changes, brings them to the nodes, reads all the while, does what else is given, and returns when all changes
-// have arrived.
+// blow makes changes and delivers them to the nodes. Meanwhile it reads continuously and runs also. It returns when all
+// changes have arrived.
 func (s *storm) blow(t *testing.T, also func()) {
 	t.Helper()
 	var feeds, rest sync.WaitGroup
@@ -136,8 +136,8 @@ func (s *storm) readers(n *node) {
 	}
 }
 
-// readChecked reads while things change: each answer must be some true version of its store, and none older than what
-// memory had before.
+// readChecked reads while stores change. Each answer must be a real version of its store, and not older than memory was
+// before the read.
 func readChecked(c *Cache, w *world, m *memory, ids []shortline.StoreID) error {
 	known := map[shortline.StoreID]uint64{}
 	for _, id := range ids {
@@ -203,7 +203,7 @@ func (s *storm) settled(t *testing.T) {
 		c.count(outdated), c.count(tombstone), c.countWrites(stored), c.countWrites(kept), c.countWrites(overtaken))
 }
 
-// withEvictions loses keys all the time; each node writes in its own order.
+// withEvictions evicts keys continuously. Each node writes in its own order.
 func withEvictions(t *testing.T) []string {
 	s := newStorm(t, func(*Cache) {})
 	s.blow(t, func() {
@@ -219,7 +219,7 @@ func withEvictions(t *testing.T) []string {
 	return s.faults
 }
 
-// withLateWrites holds back writes of all nodes and lets them go in any order, some of them twice.
+// withLateWrites delays the writes of all nodes and delivers them in random order, some of them twice.
 func withLateWrites(t *testing.T) []string {
 	type late struct {
 		cache *Cache
@@ -235,7 +235,7 @@ func withLateWrites(t *testing.T) []string {
 		}
 		i := rand.IntN(len(bag))
 		l = bag[i]
-		if rand.IntN(4) > 0 { // else it stays, to come once more
+		if rand.IntN(4) > 0 { // otherwise it is delivered again later
 			bag[i] = bag[len(bag)-1]
 			bag = bag[:len(bag)-1]
 		}

@@ -11,10 +11,17 @@ import (
 	"github.com/shortline/shortline/geo"
 )
 
-// A value is, in this order: the format, the version as two numbers of 20 digits (lineage, rev), what it is ('S' a store,
-// 'T' a tombstone), the owner, a line break, and the store's JSON. The script in Redis compares the two numbers as text.
-// The numbers are in decimal, because Lua's numbers are floating and its comparison of text minds the locale, which no
-// locale does with digits. The format stands in the key too, so that programs that write different ones do not meet.
+// A value consists of:
+//
+//  1. the format
+//  2. the version: lineage and rev, with 20 decimal digits each
+//  3. the kind: 'S' for a store, 'T' for a tombstone
+//  4. the owner and a line break
+//  5. the store's JSON, or a tombstone's id
+//
+// The script in Redis compares versions as text, because Lua's numbers are floats. They are decimal because Lua's text
+// comparison depends on the locale, and all locales order digits alike. The key contains the format too, so programs
+// with different formats do not collide.
 const (
 	format     = "SL1:"
 	keyPrefix  = "sl1:"
@@ -22,7 +29,7 @@ const (
 	versionEnd = len(format) + 2*digits
 	kindStore  = 'S'
 	kindGone   = 'T'
-	// maxValue is more than any store takes: its JSON form is limited, the rest is short.
+	// maxValue exceeds the size of any value. A store's JSON is limited, and the rest is short.
 	maxValue = shortline.MaxStoreJSON + 1<<10
 )
 
@@ -35,13 +42,13 @@ type value struct {
 	store *shortline.Store
 }
 
-// key puts the cell in braces: only what is in them decides on the slot, so the stores of one cell come in one MGET.
+// key uses the cell as a hash tag. So all stores of a cell share a slot, and one MGET can fetch them.
 func (c *Cache) key(cell geo.Cell, id shortline.StoreID) string {
 	return keyPrefix + string(c.cfg.Deployment) + ":{" + cell.String() + "}:" + string(id)
 }
 
-// encodeValue refuses a store that decodeValue would not return just as it is, such as one that was stored under rules of
-// long ago: it is not worth caching.
+// encodeValue refuses a store that decodeValue would not return unchanged, such as one stored under older rules. Such a
+// store is not worth caching.
 func encodeValue(owner string, id shortline.StoreID, v value) (string, error) {
 	head := fmt.Sprintf("%s%0*d%0*d", format, digits, v.lineage, digits, v.rev)
 	if v.store == nil {
@@ -111,7 +118,7 @@ func decodeValue(owner string, id shortline.StoreID, text string) (value, error)
 
 func number(text string) (uint64, error) {
 	for i := range len(text) {
-		if text[i] < '0' || text[i] > '9' { // ParseUint would let a sign pass
+		if text[i] < '0' || text[i] > '9' { // only digits, without a sign
 			return 0, errFormat
 		}
 	}

@@ -50,7 +50,7 @@ func FuzzDecode(f *testing.F) {
 		if err != nil || back.version != v.version || !back.store.Equal(v.store) {
 			t.Fatalf("%+v comes back as %+v, %v", v, back, err)
 		}
-		// What Redis compares as text is in the order of the numbers.
+		// Redis compares versions as text, so the text order must match the numeric order.
 		if text[:versionEnd] != again[:versionEnd] {
 			t.Fatalf("the version %q comes back as %q", text[:versionEnd], again[:versionEnd])
 		}
@@ -63,7 +63,7 @@ func FuzzDecode(f *testing.F) {
 	})
 }
 
-// Versions as text are in the order of their numbers, also those that floating-point numbers cannot tell apart.
+// Versions sort as text in numeric order, even those that floats cannot tell apart.
 func TestVersionsCompareAsText(t *testing.T) {
 	w := newWorld()
 	w.put(0)

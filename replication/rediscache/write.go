@@ -25,13 +25,13 @@ type job struct {
 	id    shortline.StoreID
 	cell  geo.Cell
 	value value
-	bad   string // the SHA-1 of what the value may replace whatever version it seems to have
+	bad   string // the SHA-1 of an invalid value to overwrite, whatever its version
 }
 
 // batchSize is how many jobs go to Redis in one round trip.
 const batchSize = 64
 
-// enqueueLocked drops the job if the queue is full; c.mu is held, so that jobs of a store stand in the order of events.
+// enqueueLocked queues the job, or drops it if the queue is full. c.mu must be held, to keep a store's jobs in order.
 func (c *Cache) enqueueLocked(j job) {
 	if !c.usable.Load() {
 		c.metrics.writes[dropped].Inc()
@@ -46,7 +46,7 @@ func (c *Cache) enqueueLocked(j job) {
 	}
 }
 
-// Run writes fills and changes to Redis, in order, until ctx ends; then it returns nil, and what waits is dropped.
+// Run writes fills and changes to Redis, in order. When ctx ends, it drops the queued jobs and returns nil.
 func (c *Cache) Run(ctx context.Context) error {
 	c.seek(ctx)
 	for {
@@ -55,7 +55,7 @@ func (c *Cache) Run(ctx context.Context) error {
 			return nil
 		case first := <-c.queue:
 			jobs := append(make([]job, 0, batchSize), first)
-			for len(jobs) < batchSize && len(c.queue) > 0 { // nobody else takes from it
+			for len(jobs) < batchSize && len(c.queue) > 0 { // this is the only receiver
 				jobs = append(jobs, <-c.queue)
 			}
 			if c.late != nil {
@@ -68,16 +68,17 @@ func (c *Cache) Run(ctx context.Context) error {
 	}
 }
 
-// script puts a value in place unless there is one of the same or a greater version. What is not a value of ours, by its
-// looks or by the judgement of the reader who tells its SHA-1, goes. It returns 0 where it kept what was there, 1 where it
-// wrote, 2 where it wrote over something that was not ours.
+// script sets a value, unless the key has the same or a greater version. It always overwrites an invalid value: one
+// that is malformed, or whose SHA-1 a reader has reported. It returns 0 if it kept the old value, 1 if it wrote, and 2
+// if it overwrote an invalid value.
 const script = `
 local new, old = ARGV[1], redis.pcall('GET', KEYS[1])
 local result = 1
 if type(old) == 'table' then
   result = 2
 elseif old then
-  if string.sub(old, 1, 4) ~= 'SL1:' or not string.match(string.sub(old, 5, 44), '^%d+$') or #old < 45 or redis.sha1hex(old) == ARGV[3] then
+  if string.sub(old, 1, 4) ~= 'SL1:' or not string.match(string.sub(old, 5, 44), '^%d+$')
+      or #old < 45 or redis.sha1hex(old) == ARGV[3] then
     result = 2
   elseif string.sub(old, 5, 44) >= string.sub(new, 5, 44) then
     return 0
@@ -86,8 +87,8 @@ end
 redis.call('SET', KEYS[1], new, 'PX', ARGV[2])
 return result`
 
-// write sends jobs in one round trip. It sends the script's text each time, which Redis compiles once: a node that took
-// over or was restarted does not know scripts by their hash, and within a pipeline one could not tell it.
+// write sends jobs in one round trip. It sends the script's text each time, and Redis compiles it once. A hash would
+// not do: a promoted or restarted node does not know it, and a pipeline cannot load the script on demand.
 func (c *Cache) write(ctx context.Context, jobs []job) {
 	bounded, cancel := context.WithTimeout(ctx, c.cfg.WriteTimeout)
 	defer cancel()
@@ -131,7 +132,7 @@ func written(n int, err error) writeOutcome {
 	return stored
 }
 
-// isOld tells whether memory has come past a fill while it waited.
+// isOld reports whether a fill became stale while it was queued.
 func (c *Cache) isOld(j job) bool {
 	if j.value.lineage < c.lineage.Load() {
 		return true
@@ -140,7 +141,7 @@ func (c *Cache) isOld(j job) bool {
 	return c.cfg.MinRev != nil && (!w.known || j.value.rev < w.minRev)
 }
 
-// ttl differs from value to value, so that what was written together does not end together.
+// ttl adds jitter, so that values written together do not expire together.
 func (c *Cache) ttl() time.Duration {
 	return c.cfg.TTL*9/10 + rand.N(c.cfg.TTL/5+1)
 }
