@@ -20,18 +20,19 @@ import (
 
 var errPoison = errors.New("the database cannot take this")
 
-// ledger is a Committer in memory. An item is known by its Delete; one that starts with "poison" makes the commit fail.
+// ledger is a Committer in memory. It identifies an item by its Delete field. An item that starts with "poison" makes
+// the commit fail.
 type ledger struct {
 	// gate, if set, holds every commit until something is sent or it is closed.
 	gate chan struct{}
-	// hang makes every commit take until its context ends.
+	// hang blocks every commit until its context ends.
 	hang bool
 
 	mu      sync.Mutex
 	fail    error      // guarded by mu: returned instead of committing, once
 	tries   [][]string // guarded by mu: the items of each call
 	commits [][]string // guarded by mu: the items of each call that succeeded
-	ended   int        // guarded by mu: calls whose context was over already
+	ended   int        // guarded by mu: calls whose context had already ended
 }
 
 func (l *ledger) Commit(
@@ -71,7 +72,7 @@ func (l *ledger) Commit(
 	results := make([]replication.Result, len(writes))
 	for i, w := range writes {
 		results[i].Items = make([]replication.ItemResult, len(w.Items))
-		for j := range w.Items { // the place in the transaction, so that a test sees which result is whose
+		for j := range w.Items { // record the position, so that a test can match results to writes
 			results[i].Items[j] = replication.ItemResult{Status: replication.StatusDeleted, Rev: uint64(1000*i + j)}
 		}
 	}
@@ -152,7 +153,7 @@ type answer struct {
 	err    error
 }
 
-// submit hands the write in from a goroutine of its own, and returns when that is blocked or answered.
+// submit submits the write from a new goroutine, and returns when that is blocked or answered.
 func (b *batching) submit(ctx context.Context, w replication.Write) <-chan answer {
 	return async(func() answer {
 		var a answer
@@ -284,7 +285,7 @@ func TestBatcherOverloaded(t *testing.T) {
 		store := &ledger{gate: make(chan struct{})}
 		registry := prometheus.NewRegistry()
 		b := startBatcher(t, store, replication.BatcherConfig{MaxWaiting: 5, Registerer: registry})
-		under := b.submit(t.Context(), writeOf("under-way", 50)) // more than may wait, but nothing else does
+		under := b.submit(t.Context(), writeOf("under-way", 50)) // above MaxWaiting, but the queue is empty
 		three, two := b.submit(t.Context(), writeOf("three", 3)), b.submit(t.Context(), writeOf("two", 2))
 		if n := gathered(t, registry, "shortline_writes_waiting"); n != 5 {
 			t.Errorf("%v items are waiting, want 5", n)
@@ -366,7 +367,7 @@ func TestBatcherWithdrawsWhatWaits(t *testing.T) {
 	})
 }
 
-// A batch of which every write was withdrawn is no transaction.
+// No transaction starts if all its writes were withdrawn.
 func TestBatcherOfWithdrawnWritesOnly(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := &ledger{gate: make(chan struct{})}
@@ -436,8 +437,7 @@ func TestBatcherIsolatesAPoisonWrite(t *testing.T) {
 	})
 }
 
-// A store that takes nothing at all, because its disk is full, is not asked once more for every writer; nor is one that
-// hangs.
+// The batcher does not retry every single write if the store's disk is full or the store hangs.
 func TestBatcherGivesUpOnAStoreThatTakesNothing(t *testing.T) {
 	for name, c := range map[string]struct {
 		hang bool
@@ -469,7 +469,7 @@ func TestBatcherGivesUpOnAStoreThatTakesNothing(t *testing.T) {
 	}
 }
 
-// While a failed batch is tried again one by one, whoever gives up is told the truth as well.
+// A writer that gives up while a failed batch is retried write by write also gets a truthful error.
 func TestBatcherWriterLeavesDuringTheRetry(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := &ledger{gate: make(chan struct{})}
@@ -600,8 +600,8 @@ func TestBatcherCommittedComesBeforeTheAnswers(t *testing.T) {
 	})
 }
 
-// TestBatcherStress lets many writers write, give up, poison and be refused at once, and the Batcher stop in between, and
-// then holds every answer against what the store has.
+// TestBatcherStress runs many writers that write, give up, send poison and get refused. The Batcher stops midway. The
+// test then checks every answer against the store.
 func TestBatcherStress(t *testing.T) {
 	writers, each := 32, 300
 	if testing.Short() {
@@ -634,7 +634,7 @@ func TestBatcherStress(t *testing.T) {
 				w := writeOf(name, 1+rng.IntN(4))
 				ctx, cancel := context.WithCancel(context.Background())
 				if rng.IntN(4) == 0 {
-					go cancel() // at some moment or other
+					go cancel() // at a random moment
 				}
 				_, token, err := b.Submit(ctx, w)
 				cancel()

@@ -17,7 +17,7 @@ import (
 type shelf struct {
 	// gate, if set, holds every read until something is sent or it is closed.
 	gate chan struct{}
-	// hang makes every read take until its context ends.
+	// hang blocks every read until its context ends.
 	hang bool
 
 	mu   sync.Mutex // guards the rest
@@ -172,7 +172,7 @@ func TestLoaderReadsAStoreOnceAtATime(t *testing.T) {
 				t.Errorf("store %s is not there", id)
 			}
 		}
-		// The next one reads again: what is cached is not Load's business.
+		// The next call reads again, because Load does not cache.
 		if err := returned(t, load("a")); err != nil {
 			t.Error(err)
 		}
@@ -182,7 +182,7 @@ func TestLoaderReadsAStoreOnceAtATime(t *testing.T) {
 	})
 }
 
-// A load returns only when all of its stores are there, also those that others read.
+// Load returns only when it has all its stores, including those that other callers read.
 func TestLoaderLoadWaitsForOthers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		source := newShelf(row("a", 1), row("b", 1))
@@ -233,7 +233,7 @@ func TestLoaderErrorIsSharedAndForgotten(t *testing.T) {
 	})
 }
 
-// One's own stores are cached though another's read, which had some of the same, failed.
+// A caller's own stores are cached even if another caller's overlapping read fails.
 func TestLoaderErrorOfAnother(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		broken := errors.New("broken")
@@ -273,7 +273,7 @@ func TestLoaderWaiterLeaves(t *testing.T) {
 		if err := returned(t, leaving); !errors.Is(err, context.Canceled) {
 			t.Errorf("a waiter that left got %v", err)
 		}
-		leaveFirst() // the one that reads: others wait for the same row
+		leaveFirst() // the reading caller leaves while others wait for the row
 		blocked(t, staying, "the read is not done")
 		close(source.gate)
 		if err := returned(t, staying); err != nil {

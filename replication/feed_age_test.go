@@ -14,12 +14,12 @@ import (
 	"github.com/shortline/shortline/replication"
 )
 
-// standby is a database that has what a primary had when it replayed last.
+// standby is a copy of a primary as of its last replay.
 type standby struct {
 	*database
 	primary *database
 	last    time.Time // guarded by mu: of the last commit that was replayed
-	mute    bool      // the mutant, which does not say that it follows another one
+	mute    bool      // the mutant: it hides that it is a standby
 }
 
 func newStandby() *standby {
@@ -58,7 +58,7 @@ func (s *standby) PrimaryHead(ctx context.Context) (replication.Head, error) {
 	return s.primary.Head(ctx)
 }
 
-// Memory is as old as the last proof that its database had everything, whatever has stopped on the way to it.
+// Memory is as old as the last proof that its database was up to date, whatever has stalled.
 func TestFeedTellsTheAgeOfAStandby(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := newStandby()
@@ -83,7 +83,7 @@ func TestFeedTellsTheAgeOfAStandby(t *testing.T) {
 			t.Errorf("the primary was asked %d times in 222 idle seconds", asked)
 		}
 
-		lost := 0 // every other answer
+		lost := 0 // every second answer is lost
 		db.primary.setBefore(func(context.Context, string) error {
 			if lost++; lost%2 == 0 {
 				return errors.New("it took too long")
@@ -127,7 +127,7 @@ func TestFeedTellsTheAgeOfAStandby(t *testing.T) {
 	})
 }
 
-// What the test above would see if nobody asked whether the database follows another one.
+// This shows what the test above would see if the feed did not know that the database is a standby.
 func TestFeedAgeMutant(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := newStandby()
@@ -142,7 +142,7 @@ func TestFeedAgeMutant(t *testing.T) {
 	})
 }
 
-// A region that may not acknowledge writes does not know whether another one does.
+// Without the lease, a region cannot know whether another region is acknowledging writes.
 func TestFeedGrowsOldWithoutTheLease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var epoch atomic.Uint64

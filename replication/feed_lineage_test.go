@@ -13,7 +13,7 @@ import (
 	"github.com/shortline/shortline/replication"
 )
 
-// forked is a feed that has taken over what a failover is going to lose. The standby had come to before.
+// forked returns a feed that has applied writes that a failover will lose. before is the standby's state.
 func forked(t *testing.T, cfg replication.FeedConfig) (f *feeding, before *saved) {
 	db := newDatabase()
 	db.setLineage(replication.Lineage{Epoch: 1})
@@ -28,7 +28,7 @@ func forked(t *testing.T, cfg replication.FeedConfig) (f *feeding, before *saved
 	return f, before
 }
 
-// known stands for the database's lineage in forked.
+// known is a placeholder. forked replaces it with the database's lineage.
 func known() replication.Lineage { panic("it is replaced") }
 
 func (f *feeding) promote(s *saved) replication.Token {
@@ -56,7 +56,7 @@ func TestFeedForkBehindMemory(t *testing.T) {
 				var token replication.Token
 				if first == "the lineage" {
 					tell()
-					time.Sleep(time.Minute) // the database is still where it was: there is nothing to read anew from
+					time.Sleep(time.Minute) // the database is not rewound yet, so the feed cannot resync
 					f.expect("only", "lost", -1)
 					if reason := f.Failure(); !strings.Contains(reason, "epoch 2 forked") {
 						t.Errorf("Failure = %q", reason)
@@ -75,7 +75,8 @@ func TestFeedForkBehindMemory(t *testing.T) {
 					t.Fatal(err)
 				}
 				f.expectNewHistory(t)
-				if n := gathered(t, registry, "shortline_feed_resyncs_total"); n != 1 { // the first by name is "history"
+				// gathered returns the first label by name, which is "history".
+				if n := gathered(t, registry, "shortline_feed_resyncs_total"); n != 1 {
 					t.Errorf("%v resyncs counted, want 1", n)
 				}
 				if f.Failure() != "" {
@@ -86,8 +87,8 @@ func TestFeedForkBehindMemory(t *testing.T) {
 	}
 }
 
-// The region whose database is promoted as it is reads nothing anew, though the end of its log, of which memory's position was a
-// bound, is dropped. Where the server was stopped meanwhile nobody knows what became of it.
+// A promotion without a restart needs no resync, although it drops the end of the WAL that memory's position included.
+// After a restart, the feed cannot know what happened to the server.
 func TestFeedServerIsPromoted(t *testing.T) {
 	for name, c := range map[string]struct {
 		server    uint64
@@ -112,7 +113,7 @@ func TestFeedServerIsPromoted(t *testing.T) {
 	}
 }
 
-// A fork that memory had not come to, or at which nothing was lost, costs nothing.
+// A fork needs no resync if memory had not reached it, or if it lost nothing.
 func TestFeedForkAheadOfMemory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := newDatabase()
@@ -135,8 +136,8 @@ func TestFeedForkAheadOfMemory(t *testing.T) {
 	})
 }
 
-// The control plane knows of the fork, and the database has not been told: what it goes on to commit, or replays from the old
-// primary, is lost already. Neither a feed that follows nor one that starts takes it over.
+// The control plane knows of the fork, but the database does not. Whatever it still commits or replays from the old
+// primary is already lost. Neither a running feed nor a new one applies it.
 func TestFeedDatabaseStaysBehindTheFork(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := newDatabase()
@@ -166,7 +167,7 @@ func TestFeedDatabaseStaysBehindTheFork(t *testing.T) {
 	})
 }
 
-// Where an epoch forked may stay unknown, to a node that cannot reach the control plane: then it reads all anew.
+// A node that cannot reach the control plane may never learn an epoch's fork. It then resyncs.
 func TestFeedForkNeverTold(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f, before := forked(t, replication.FeedConfig{Lineage: known, LineageWait: 3 * time.Second})
@@ -199,7 +200,7 @@ func TestFeedForkMissed(t *testing.T) {
 	})
 }
 
-// A database that goes back gives itself away also where nobody knows of forks: it was rewound, or is another.
+// Even without lineages, the feed notices a database that goes back because it was rewound or replaced.
 func TestFeedDatabaseGoesBack(t *testing.T) {
 	for name, back := range map[string]func(f *feeding, before *saved){
 		"in its position": func(f *feeding, before *saved) {
@@ -220,7 +221,7 @@ func TestFeedDatabaseGoesBack(t *testing.T) {
 				f, before := forked(t, replication.FeedConfig{})
 				back(f, before)
 				f.poked()
-				f.expect("only", "lost", -1) // what is in service stays until there is something better
+				f.expect("only", "lost", -1) // the old view serves until a new one is ready
 				time.Sleep(time.Second)
 				f.expect("s", "kept", 1)
 				f.db.begin().put("s", "new").queue("s", 3).commit()
@@ -231,7 +232,7 @@ func TestFeedDatabaseGoesBack(t *testing.T) {
 	}
 }
 
-// The database is rewound while the snapshot is being read: half of it is of a history that is none.
+// The database is rewound during the snapshot, so half of the snapshot belongs to a lost history.
 func TestFeedDatabaseGoesBackDuringTheSnapshot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := newDatabase()
@@ -244,7 +245,7 @@ func TestFeedDatabaseGoesBackDuringTheSnapshot(t *testing.T) {
 				case 1:
 					db.begin().put("a", "lost").commit()
 					db.begin().put("a", "lost twice").commit()
-				case 2: // it goes back, to where it has still come further than it was at the beginning
+				case 2: // it goes back, but ends up past where the snapshot began
 					db.rewind(before)
 					db.begin().put("b", "new").commit()
 				case 3:
@@ -263,7 +264,7 @@ func TestFeedDatabaseGoesBackDuringTheSnapshot(t *testing.T) {
 	})
 }
 
-// A view that is not in service yet does not outlive an epoch, whether it is still being read or only has to catch up.
+// A new epoch discards a view that is not in service yet, whether it is still loading or catching up.
 func TestFeedEpochDuringTheSnapshot(t *testing.T) {
 	for _, during := range []string{"keys", "changes"} {
 		synctest.Test(t, func(t *testing.T) {

@@ -15,22 +15,22 @@ import (
 	"github.com/shortline/shortline/replication"
 )
 
-// database is a Source in memory that behaves like PostgreSQL where that is awkward: a transaction gets its XID when it
-// begins but locks, changes and shows its rows when it commits, so that commits come in another order than XIDs, and one
-// that stays open holds the horizon back.
+// database is a Source in memory that imitates the awkward parts of PostgreSQL. A transaction gets its XID when it
+// begins, but locks, changes and shows its rows when it commits. So commits are not in XID order, and an open
+// transaction holds the horizon back.
 type database struct {
-	// The mutants, which show what is there for what: the horizon is switched off, snapshots have no tombstones of stores, or
-	// none of queues of stores that are there.
+	// Each of these mutants disables one safeguard: the horizon, tombstones of stores in snapshots, or tombstones of
+	// live stores' queues.
 	careless, noTombstones, noQueueRev bool
 
 	mu sync.Mutex // guards the rest
-	// before, if set, is called at the start of each read with its name ("head", "snapshot", "keys", "changes"), without
-	// the lock; its error is the read's.
+	// before, if set, is called without the lock at the start of each read. It gets the read's name ("head",
+	// "snapshot", "keys" or "changes"). If it returns an error, the read fails.
 	before  func(ctx context.Context, read string) error
 	epoch   uint64
 	next    uint64 // the XID that the next transaction gets
 	lsn     uint64
-	server  uint64 // the run of it; 0: it does not tell
+	server  uint64 // Head.Server; 0: unknown
 	open    map[uint64]bool
 	stores  map[shortline.StoreID]*storeRow
 	keys    map[shortline.KeyID]shortline.Key
@@ -39,7 +39,7 @@ type database struct {
 	reads   map[string]int
 	lineage replication.Lineage // what the control plane says
 	splits  []shortline.StoreID
-	ahead   time.Duration // its writers' clocks
+	ahead   time.Duration // how far its writers' clocks are ahead
 }
 
 // storeRow is a store with its queue; the tombstones of both keep their revs.
@@ -55,7 +55,7 @@ func newDatabase() *database {
 		keys: map[shortline.KeyID]shortline.Key{}, reads: map[string]int{}}
 }
 
-// transaction collects operations; nothing is seen of them before commit.
+// transaction collects operations. They are invisible until commit.
 type transaction struct {
 	db  *database
 	xid uint64
@@ -135,7 +135,7 @@ func (tx *transaction) beginEpoch() *transaction {
 	return tx
 }
 
-// row returns the row of the store, locked as it were.
+// row returns the store's row, as if it were locked.
 func (tx *transaction) row(id shortline.StoreID) *storeRow {
 	r := tx.db.stores[id]
 	if r == nil {
@@ -182,7 +182,7 @@ func (db *database) prune() {
 	})
 }
 
-// saved is what a database was at some time: a standby that had come no further, or a backup.
+// saved is an earlier state of a database, like a lagging standby or a backup.
 type saved struct {
 	epoch, next, lsn uint64
 	stores           map[shortline.StoreID]*storeRow
@@ -199,7 +199,7 @@ func (db *database) save() *saved {
 	}
 }
 
-// rewind makes the database what it was. What was open is gone; numbers given out since are given out again.
+// rewind restores a saved state. Open transactions vanish, and later numbers are reused.
 func (db *database) rewind(s *saved) {
 	db.mu.Lock()
 	defer db.mu.Unlock()
@@ -211,7 +211,7 @@ func (db *database) rewind(s *saved) {
 	}
 }
 
-// promote begins the next epoch where the database is. What was open is gone.
+// promote begins the next epoch at the database's current position. Open transactions vanish.
 func (db *database) promote() {
 	db.mu.Lock()
 	db.open = map[uint64]bool{}
@@ -294,7 +294,7 @@ func (db *database) Snapshot(ctx context.Context, after shortline.StoreID, limit
 	defer db.mu.Unlock()
 	var rows []replication.Row
 	for id, r := range db.stores {
-		if r.rev == 0 || !r.exists && db.noTombstones || id <= after { // rev 0: it was looked for and never was
+		if r.rev == 0 || !r.exists && db.noTombstones || id <= after { // rev 0: it was looked up but never existed
 			continue
 		}
 		row := replication.Row{Store: shortline.Store{ID: id, Name: r.name}, Rev: r.rev, QueueRev: r.queueRev}
@@ -358,7 +358,7 @@ func (db *database) Changes(ctx context.Context, after replication.Cursor, limit
 
 // memory is a View. A slot that says neither exists nor queued is a tombstone.
 type memory struct {
-	// careless switches the comparison of revs off: the mutant that shows what they are for.
+	// careless disables the comparison of revs, to show that it is needed.
 	careless bool
 	loading  atomic.Bool
 
@@ -374,7 +374,7 @@ func (m *memory) Load(rows []replication.Row) {
 		panic("Load during Load")
 	}
 	defer m.loading.Store(false)
-	runtime.Gosched() // to whoever would do that
+	runtime.Gosched() // give an overlapping call a chance
 	m.mu.Lock()
 	m.loaded += len(rows)
 	defer m.mu.Unlock()
@@ -494,7 +494,7 @@ func (db *database) differences(m *memory) []string {
 	return all
 }
 
-// missing tells which of the changes that keep picks are not in memory, neither they nor anything newer.
+// missing returns the changes, among those that keep selects, that are newer than memory.
 func (db *database) missing(m *memory, keep func(shortline.Change) bool) []shortline.Change {
 	db.mu.Lock()
 	defer db.mu.Unlock()
@@ -519,7 +519,7 @@ func (db *database) missing(m *memory, keep func(shortline.Change) bool) []short
 	return all
 }
 
-// foreign tells which stores and keys memory holds in a state that the database never had at that rev, or not yet.
+// foreign returns the stores and keys whose state in memory the database has never had at that rev.
 func (db *database) foreign(m *memory) []string {
 	db.mu.Lock()
 	defer db.mu.Unlock()

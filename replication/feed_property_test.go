@@ -14,8 +14,8 @@ import (
 	"github.com/shortline/shortline/replication"
 )
 
-// troubled is a database whose writers, failures and prunings happen in the middle of the feed's reads, all drawn from
-// one seed, and which looks after each step whether the feed keeps its promises.
+// troubled is a database that writes, fails and prunes in the middle of the feed's reads, all from one seed. After each
+// step it checks that the feed keeps its promises.
 type troubled struct {
 	*database
 	node *node
@@ -29,8 +29,8 @@ type troubled struct {
 	faults []string
 
 	forks   bool
-	standby *saved   // one that has come no further than this, and may be promoted
-	later   []func() // what is yet to come of a failover
+	standby *saved   // the state of a lagging standby that may be promoted
+	later   []func() // the remaining steps of a failover
 }
 
 // interfere is the database's hook: it runs at the start of each read.
@@ -93,8 +93,8 @@ func (tr *troubled) step() {
 	}
 }
 
-// failOver takes the next step of a failover: a standby stops following, and some time later it is promoted, in which the
-// control plane and the database may each be the first to know.
+// failOver takes the next step of a failover. A standby stops following and is promoted later. Either the control plane
+// or the database may learn of that first.
 func (tr *troubled) failOver() {
 	if len(tr.later) > 0 {
 		tr.later[0]()
@@ -107,7 +107,7 @@ func (tr *troubled) failOver() {
 	}
 	s := tr.standby
 	tr.standby = nil
-	if tr.rng.IntN(3) == 0 { // this very server is promoted, and drops the end of its log, which was no whole record
+	if tr.rng.IntN(3) == 0 { // this server is promoted, and drops an incomplete record at the end of its WAL
 		l := replication.Lineage{Epoch: tr.epochNow() + 1, Fork: tr.save().lsn - 5}
 		tr.later = []func(){func() { tr.open = nil; tr.promote() }, func() { tr.setLineage(l) }}
 		return
@@ -124,7 +124,7 @@ func (tr *troubled) failOver() {
 	}
 }
 
-// Lineage is what the feed asks for after each read: much may happen between the two.
+// Lineage is called by the feed after each read. Much may happen between the read and this call.
 func (tr *troubled) Lineage() replication.Lineage {
 	tr.turn.Lock()
 	defer tr.turn.Unlock()
@@ -134,9 +134,9 @@ func (tr *troubled) Lineage() replication.Lineage {
 	return tr.database.Lineage()
 }
 
-// check holds what readers see against what the applied position says.
+// check compares what readers see with the applied position.
 func (tr *troubled) check() {
-	applied := tr.feed.Applied() // before memory: memory may be newer
+	applied := tr.feed.Applied() // read this first, because memory may be newer
 	if applied == nil {
 		return
 	}
@@ -153,7 +153,7 @@ func (tr *troubled) check() {
 		return
 	}
 	if tr.epochNow() != applied.Token.Epoch {
-		return // memory is of a former history, and says so
+		return // memory belongs to an older history, and says so
 	}
 	for _, id := range tr.foreign(memory) {
 		tr.faultf("memory is said to be of epoch %d, and holds of %s what was lost with another",
@@ -173,7 +173,7 @@ func (tr *troubled) faultf(format string, args ...any) {
 	}
 }
 
-// settle stops the writers and waits until the feed holds everything. It returns what is wrong in the end or was before.
+// settle stops the writers and waits until the feed has everything. It returns all faults, final and earlier ones.
 func (tr *troubled) settle(t *testing.T) []string {
 	tr.turn.Lock()
 	for len(tr.later) > 0 {
@@ -216,7 +216,7 @@ func followTroubled(
 		if seed%2 == 0 {
 			tr.splits = []shortline.StoreID{"s1", "s3"}
 		}
-		tr.server = seed % 2 // half of them tell which run of the server it is
+		tr.server = seed % 2 // half of the seeds set Head.Server
 		lineage := prepare(tr)
 		for range 200 {
 			tr.step() // a history before the snapshot
@@ -238,8 +238,8 @@ func followTroubled(
 	return faults
 }
 
-// TestFeedConverges: whatever writers, failures and prunings come between the reads, memory holds at every moment what its
-// position says, and in the end what the database holds.
+// Memory always has what its position claims, and finally equals the database. That holds for any writes, failures and
+// pruning between the reads.
 func TestFeedConverges(t *testing.T) {
 	seeds := uint64(400)
 	if testing.Short() {
@@ -275,7 +275,7 @@ func TestFeedConvergesCatches(t *testing.T) {
 	}
 }
 
-// TestFeedConvergesAcrossForks does the same with failovers that lose transactions and give their numbers out again.
+// TestFeedConvergesAcrossForks does the same with failovers that lose transactions and reuse their XIDs.
 func TestFeedConvergesAcrossForks(t *testing.T) {
 	seeds := uint64(400)
 	if testing.Short() {
@@ -295,7 +295,7 @@ func TestFeedConvergesAcrossForks(t *testing.T) {
 	}
 }
 
-// TestFeedConvergesAcrossForksCatches takes from the feed what it has to know of forks.
+// TestFeedConvergesAcrossForksCatches hides the forks from the feed. The check above must notice.
 func TestFeedConvergesAcrossForksCatches(t *testing.T) {
 	for name, mutate := range map[string]func(*troubled) func() replication.Lineage{
 		"no lineage": func(*troubled) func() replication.Lineage { return nil },

@@ -29,7 +29,7 @@ func startFeed(t *testing.T, db *database, cfg replication.FeedConfig) *feeding 
 	return startFeedOn(t, db, db, cfg)
 }
 
-// startFeedOn has the feed read the database through a source.
+// startFeedOn starts a feed that reads the database through source.
 func startFeedOn(t *testing.T, db *database, source replication.Source, cfg replication.FeedConfig) *feeding {
 	f := &feeding{t: t, db: db, node: &node{}}
 	f.Feed = replication.NewFeed(source, f.node, cfg)
@@ -55,13 +55,13 @@ func (f *feeding) expect(id shortline.StoreID, name string, length int) {
 	}
 }
 
-// poked pokes and returns when the feed is idle again, without time having passed.
+// poked pokes the feed and returns when it is idle again. No virtual time passes.
 func (f *feeding) poked() {
 	f.Poke()
 	synctest.Wait()
 }
 
-// async runs fn in a goroutine of its own and returns when that is blocked or done; what fn returned comes from the channel.
+// async runs fn in a new goroutine and returns when that is blocked or done. The channel delivers fn's result.
 func async[T any](fn func() T) <-chan T {
 	c := make(chan T, 1)
 	go func() { c <- fn() }()
@@ -69,7 +69,7 @@ func async[T any](fn func() T) <-chan T {
 	return c
 }
 
-// returned is what must be there already.
+// returned takes a result that must already be in the channel.
 func returned[T any](t *testing.T, c <-chan T) T {
 	t.Helper()
 	synctest.Wait()
@@ -165,7 +165,7 @@ func TestFeedReadsPartsAtOnce(t *testing.T) {
 	})
 }
 
-// A writer's clock that is ahead is told once, and that it is not any more.
+// The feed logs once that a writer's clock is ahead, and once that it is right again.
 func TestFeedTellsOfClocks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := newDatabase()
@@ -173,7 +173,7 @@ func TestFeedTellsOfClocks(t *testing.T) {
 		f := startFeed(t, db, replication.FeedConfig{Log: slog.New(slog.NewTextHandler(&text, nil))})
 		for _, c := range []struct {
 			ahead         time.Duration
-			differ, agree int // lines told so far
+			differ, agree int // lines logged so far
 		}{{900 * time.Millisecond, 0, 0}, {90 * time.Second, 1, 0}, {80 * time.Second, 1, 0},
 			{800 * time.Millisecond, 1, 0}, {0, 1, 1}, {-time.Hour, 1, 1}} {
 			db.mu.Lock()
@@ -202,8 +202,8 @@ func TestFeedOfAnEmptyDatabase(t *testing.T) {
 	})
 }
 
-// The transaction with the smaller XID commits last on the same store, so that the feed shows its change first: rev alone
-// decides. A view that goes by the order of the feed instead must end wrong, or this test shows nothing.
+// Two transactions write one store, and the smaller XID commits last. The feed shows its change first, so only the rev
+// can decide. A view that trusts the feed's order must end up wrong, or this test proves nothing.
 func TestFeedOppositeOrderOfCommit(t *testing.T) {
 	for _, careless := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
@@ -234,8 +234,8 @@ func TestFeedOppositeOrderOfCommit(t *testing.T) {
 	}
 }
 
-// What is deleted by a transaction below the cursor is not in the tail; an older change of it that is in the tail would
-// bring it back, were it not for the tombstone in the snapshot. The same goes for the queue of a store that came back.
+// A delete below the cursor is not in the tail. Without the snapshot's tombstone, an older change in the tail would
+// bring the store back. The same holds for the queue of a recreated store.
 func TestFeedSnapshotBelowADelete(t *testing.T) {
 	for _, careless := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
@@ -317,8 +317,7 @@ func TestFeedWaitBeforeTheFirstSnapshot(t *testing.T) {
 	})
 }
 
-// A session sees its own write also if an epoch begins while the write is held back.
-// See docs/design/tokens.md, rule 5: epoch and XID.
+// A session sees its own write even if an epoch begins while the write is held back. See docs/design/tokens.md, rule 5.
 func TestFeedWaitAcrossEpochs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := newDatabase()
@@ -363,7 +362,8 @@ func TestFeedLatest(t *testing.T) {
 	})
 }
 
-// A strong read shows what was committed before it. The mutant waits for how far this node's own memory is, and not the primary.
+// A strong read shows what was committed before it. The mutant waits for this node's own position instead of the
+// primary's.
 func TestFeedLatestAsksThePrimary(t *testing.T) {
 	for name, own := range map[string]bool{"the primary's position": false, "mutant: memory's own": true} {
 		synctest.Test(t, func(t *testing.T) {
@@ -427,12 +427,12 @@ func TestFeedJudge(t *testing.T) {
 	})
 }
 
-// coverNode is a node of which each change, as it appears in memory, is compared with what a read would answer with.
+// coverNode compares each change, as it appears in memory, with the token that a read would return.
 type coverNode struct {
 	node
 	feed     *replication.Feed
 	position func(*replication.Feed) *replication.Applied
-	short    int // changes that the position did not stand for
+	short    int // changes that the token did not cover
 }
 
 type coverView struct {
@@ -454,8 +454,8 @@ func (v coverView) Apply(changes []shortline.Change) {
 	}
 }
 
-// What a read finds in memory is covered by the token of its answer, or the session could go back at the next node. The
-// mutant answers with the position that memory is known to have reached.
+// A read's token must cover what it finds in memory, or the session could go backwards at the next node. The mutant
+// returns the position that memory is known to have reached.
 func TestFeedCoversWhatIsRead(t *testing.T) {
 	for name, c := range map[string]struct {
 		position func(*replication.Feed) *replication.Applied
@@ -584,7 +584,8 @@ func TestFeedReadTimeout(t *testing.T) {
 	})
 }
 
-// After a pruning that left it behind, the feed builds new memory beside the old, and swaps only when it has caught up.
+// If pruning passes its cursor, the feed builds a new view beside the old one. It swaps them only when the new one has
+// caught up.
 func TestFeedPruned(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := newDatabase()
@@ -637,7 +638,7 @@ func TestFeedPruned(t *testing.T) {
 	})
 }
 
-// A feed that is pruned while its new snapshot is still being read starts over, however often, and not in a tight loop.
+// If pruning passes the cursor during a snapshot, the feed starts over. It does so as often as needed, with a backoff.
 func TestFeedPrunedDuringTheSnapshot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := newDatabase()
@@ -686,11 +687,11 @@ func TestFeedPollsSeldomWhenIdle(t *testing.T) {
 	})
 }
 
-// Nobody pokes the feed of a standby. What comes once a minute or more often is seen 10 ms later at most.
+// Nobody pokes the feed of a standby. If changes arrive at least once a minute, it sees them within 10 ms.
 func TestFeedFollowsBursts(t *testing.T) {
 	for _, c := range []struct {
 		every, behind time.Duration
-		polls         int // a second at most
+		polls         int // the most per second
 	}{
 		{3 * time.Millisecond, 5 * time.Millisecond, 200},
 		{50 * time.Millisecond, 5 * time.Millisecond, 200},
@@ -703,7 +704,7 @@ func TestFeedFollowsBursts(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				db := newDatabase()
 				f := startFeed(t, db, replication.FeedConfig{})
-				time.Sleep(time.Hour) // until it is as slow as can be
+				time.Sleep(time.Hour) // until it polls at its slowest
 				db.begin().put("s", "wakes it").commit()
 				time.Sleep(51 * time.Millisecond)
 				began, polls := time.Now(), db.count("changes")
@@ -746,7 +747,7 @@ func TestFeedPoke(t *testing.T) {
 		if n := db.count("changes") - before; n < 1 || n > 3 {
 			t.Errorf("%d polls for one poke", n)
 		}
-		// After something came, poked or not, the next polls are close to each other: changes come in runs.
+		// After a change, with or without a poke, the feed polls often, because changes come in bursts.
 		time.Sleep(10 * time.Second)
 		db.begin().put("s", "without a poke").commit()
 		for name := ""; name != "without a poke"; name, _ = f.node.inService().store("s") {
@@ -759,7 +760,7 @@ func TestFeedPoke(t *testing.T) {
 		if !f.Applied().Satisfies(token) {
 			t.Error("a change right after another had to wait for longer than MinPoll")
 		}
-		// So they are after a poke for nothing: who pokes expects something.
+		// It does so after a poke that finds nothing, too, because the caller expects a change.
 		time.Sleep(10 * time.Second)
 		f.poked()
 		token = db.begin().put("s", "expected").commit()
@@ -768,7 +769,7 @@ func TestFeedPoke(t *testing.T) {
 		if !f.Applied().Satisfies(token) {
 			t.Error("a change right after a poke had to wait for longer than MinPoll")
 		}
-		// Any number of pokes during one poll are one poll.
+		// Any number of pokes during one poll cause only one more poll.
 		slow := make(chan struct{})
 		db.setBefore(func(context.Context, string) error { <-slow; return nil })
 		f.poked()
@@ -810,7 +811,7 @@ func TestFeedHint(t *testing.T) {
 		if n, most := db.count("changes")-before, int(time.Second/(11*took))+1; n < most-5 || n > most {
 			t.Errorf("%d polls in a second full of hints, want %d", n, most)
 		}
-		// Whoever waits does not wait for that pause.
+		// A waiter skips that pause.
 		f.Hint()
 		time.Sleep(2 * took)
 		token = db.begin().put("s", "waited for").commit()
@@ -821,7 +822,7 @@ func TestFeedHint(t *testing.T) {
 		if !f.Applied().Satisfies(token) {
 			t.Error("a poke had to wait for the pause of hints")
 		}
-		// Nor does a hint after a slow poll wait for long.
+		// Even after a slow poll, a hint waits only briefly.
 		slow := 50 * time.Millisecond
 		db.setBefore(func(context.Context, string) error { time.Sleep(slow); return nil })
 		f.poked()
@@ -836,7 +837,7 @@ func TestFeedHint(t *testing.T) {
 	})
 }
 
-// At says as of when memory is complete, not when the database was last asked.
+// At is the time up to which memory is complete, not the time of the last poll.
 func TestFeedAppliedAt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := newDatabase()
@@ -847,7 +848,7 @@ func TestFeedAppliedAt(t *testing.T) {
 		if !f.Applied().At.Equal(time.Now()) {
 			t.Errorf("nothing is open, and memory is %v old right after a poll", time.Since(f.Applied().At))
 		}
-		// A read that takes long: what was committed meanwhile may be missing.
+		// A slow read may lack what was committed meanwhile.
 		asked := time.Now()
 		db.setBefore(func(context.Context, string) error { time.Sleep(3 * time.Second); return nil })
 		f.poked()
@@ -858,7 +859,7 @@ func TestFeedAppliedAt(t *testing.T) {
 			t.Errorf("a read begun at %v makes memory of %v", asked, at)
 		}
 
-		// A transaction that stays open keeps back what others commit: memory grows older, though polls succeed.
+		// An open transaction holds back other commits. Memory ages although polls succeed.
 		holding := db.begin()
 		began := time.Now()
 		db.begin().put("s", "kept back").commit()
@@ -870,7 +871,7 @@ func TestFeedAppliedAt(t *testing.T) {
 		if lag := gathered(t, registry, "shortline_feed_lag_seconds"); lag < 60 {
 			t.Errorf("the lag is said to be %v s, want at least 60", lag)
 		}
-		// One begun later moves it on, though not to the present.
+		// When only a younger transaction is open, At may advance, but not to the present.
 		time.Sleep(time.Second)
 		later := db.begin()
 		moved := time.Now()

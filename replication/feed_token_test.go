@@ -25,8 +25,8 @@ func (db *database) Wrote(ctx context.Context, epoch, xid uint64) (bool, error) 
 	}), nil
 }
 
-// A token of a former epoch is lost only if its log position is past the fork and its change row is not there, also where the
-// new epoch has given its transaction's number out again.
+// A token of an older epoch is lost only if its WAL position is past the fork and its change row is missing. That holds
+// even if the new epoch has reused its XID.
 func TestTokensAcrossAFork(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := newDatabase()
@@ -53,7 +53,7 @@ func TestTokensAcrossAFork(t *testing.T) {
 			t.Fatal(err)
 		}
 		bound := kept
-		bound.LSN = replication.NoFork // a bound only: the row tells
+		bound.LSN = replication.NoFork // only an upper bound, so the change row decides
 		for _, c := range []struct {
 			name  string
 			token replication.Token
@@ -77,8 +77,9 @@ func TestTokensAcrossAFork(t *testing.T) {
 	})
 }
 
-// The token of a read outlives a failover that what it showed outlives, wherever the log was when it was read: a primary's log has
-// much that no standby has yet, and its transactions need not be writes. The mutant answers with how far memory has come.
+// A read's token survives a failover if the data that it showed survives. The WAL position at the time of the read must
+// not matter: a primary has much WAL that no standby has yet, and not all its transactions are writes. The mutant
+// returns memory's position.
 func TestReadTokensOutliveAFork(t *testing.T) {
 	for name, c := range map[string]struct {
 		of   func(*replication.Applied) replication.Token
@@ -100,7 +101,7 @@ func TestReadTokensOutliveAFork(t *testing.T) {
 			f.Poke()
 			synctest.Wait()
 			before := db.save()
-			db.begin().commit() // vacuum, say: a transaction without a change, which the standbys do not get in time
+			db.begin().commit() // a transaction without a change, such as vacuum, that the standbys miss
 			f.Poke()
 			synctest.Wait()
 			token := c.of(f.Applied())
@@ -119,7 +120,7 @@ func TestReadTokensOutliveAFork(t *testing.T) {
 	}
 }
 
-// A session waits while the primary moves, and only then; a database that cannot be read does not make its token a lost one.
+// A session keeps waiting only while the primary moves. An unreadable database does not make its token lost.
 func TestSettleWaitsWhileThePrimaryMoves(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := newDatabase()

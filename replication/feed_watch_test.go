@@ -11,7 +11,7 @@ import (
 	"github.com/shortline/shortline/replication"
 )
 
-// logged is a database that can wait for its log, which a test moves by hand: a commit that waits for a standby can be seen some time
+// logged is an Awaiter whose WAL the test moves by hand. A commit that waits for a standby becomes visible some time
 // after its record was written.
 type logged struct {
 	*database
@@ -46,7 +46,7 @@ func (f *feeding) seen(tx *transaction) time.Duration {
 	return time.Since(began)
 }
 
-// While nothing happens a feed asks four times a second, and yet it is there at once when something does.
+// An idle feed polls only four times a second, but still sees a change at once.
 func TestFeedWaitsForTheLog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := &logged{database: newDatabase()}
@@ -68,7 +68,7 @@ func TestFeedWaitsForTheLog(t *testing.T) {
 			t.Errorf("%d polls and %d calls in ten idle seconds, want 40 each", polls, calls)
 		}
 
-		// A commit that waits for a standby writes nothing more when it is done.
+		// A commit that waits for a standby writes no more WAL when it completes.
 		db.at.Add(1)
 		tx := db.begin().put("s", "confirmed late")
 		time.Sleep(300 * time.Millisecond)
@@ -76,7 +76,7 @@ func TestFeedWaitsForTheLog(t *testing.T) {
 			t.Errorf("a change that waited for a standby was there after %v", behind)
 		}
 
-		// Whoever waits does not wait for the call under way.
+		// A waiter is not delayed by the running Await call.
 		time.Sleep(10*time.Second + 7*time.Millisecond)
 		token := db.begin().put("s", "waited for").commit()
 		f.poked()
@@ -86,7 +86,7 @@ func TestFeedWaitsForTheLog(t *testing.T) {
 	})
 }
 
-// Where the log cannot be waited for, the clock has to do.
+// If the feed cannot wait for the WAL, it polls by the timer.
 func TestFeedWithoutTheLog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := &logged{database: newDatabase()}

@@ -59,7 +59,7 @@ func TestLineageJudge(t *testing.T) {
 			t.Errorf("%s: verdict %d, and the history is %+v", name, v, h)
 		}
 	}
-	// The same run of a server that has come to the new epoch has all that it ever showed, wherever its position was.
+	// A server that entered the new epoch without a restart has lost nothing, whatever its position was.
 	before.server = 7
 	for name, c := range map[string]struct {
 		head    Head
@@ -82,7 +82,7 @@ func TestLineageJudge(t *testing.T) {
 			t.Errorf("%s: verdict %d (%s), want %d, and the history is %+v", name, v, reason, c.want, h)
 		}
 	}
-	// A node that knows of no forks takes every epoch, and notices only what the head gives away.
+	// A node without lineages accepts every epoch. It notices only what the head reveals.
 	h := history{epoch: 1, lsn: 100, horizon: 20}
 	if v, reason := h.judge(Head{5, 25, 26, 110, 0}, nil); v != verdictFollow {
 		t.Errorf("without a lineage: %s", reason)

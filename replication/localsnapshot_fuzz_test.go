@@ -21,8 +21,8 @@ func (s *sink) LoadKeys(keys []shortline.Key) { s.keys += len(keys) }
 func (*sink) Built()                          { panic("Built is not the reader's") }
 func (*sink) Apply([]shortline.Change)        { panic("Apply of a snapshot") }
 
-// sealed makes a file with right checksums of lines of which each begins with its kind: what is behind the checksums is to be
-// fuzzed too.
+// sealed builds a file with valid checksums, so that the fuzzer reaches the code behind them. Each input line begins
+// with its block kind.
 func sealed(t testing.TB, lines []byte) []byte {
 	var file bytes.Buffer
 	w, err := newBlockWriter(&file)
@@ -80,7 +80,7 @@ func FuzzReadSnapshot(f *testing.F) {
 	})
 }
 
-// Right checksums do not make a file right.
+// A file with valid checksums can still be invalid.
 func TestSnapshotFileMakesNoSense(t *testing.T) {
 	for name, c := range map[string][2]string{
 		"the rows are out of order":  {`{"id":"b"`, `{"id":"a"`},

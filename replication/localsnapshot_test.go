@@ -19,7 +19,7 @@ import (
 	"github.com/shortline/shortline/replication"
 )
 
-// library is a Source of rows that stay as they are, and a View that keeps what it is given.
+// library is a Source of fixed rows, and a View that keeps what it is given.
 type library struct {
 	rows []replication.Row
 	keys []shortline.Key
@@ -167,7 +167,7 @@ func TestSnapshotFileDamaged(t *testing.T) {
 	}
 }
 
-// A save that fails leaves the former file and nothing else.
+// A failed save leaves the previous file and nothing else.
 func TestSnapshotFileStaysWhenASaveFails(t *testing.T) {
 	dir := t.TempDir()
 	path := filepath.Join(dir, "snapshot")
@@ -270,7 +270,7 @@ func TestFeedStartsFromTheLocalSnapshot(t *testing.T) {
 	}
 }
 
-// A snapshot whose changes cannot be read is not in service either.
+// The feed also falls back if it can read the snapshot but not the changes.
 func TestFeedFallsBackFromASnapshotWithoutChanges(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := newDatabase()
@@ -295,7 +295,7 @@ func TestFeedFallsBackFromASnapshotWithoutChanges(t *testing.T) {
 	})
 }
 
-// What cannot be trusted is not served, and the node waits for the database as if there were no file.
+// An untrustworthy file is not served. The node waits for the database as if there were no file.
 func TestFeedRefusesALocalSnapshot(t *testing.T) {
 	for name, spoil := range map[string]func(t *testing.T, path string, db *database){
 		"missing": func(t *testing.T, path string, _ *database) { must(t, os.Remove(path)) },

@@ -57,7 +57,7 @@ func TestParseTokenRefuses(t *testing.T) {
 		"one field missing":             encode(1, 3, 7),
 		"an endless uvarint":            encode(1, 3, 0x80),
 		"a uvarint past 64 bits":        encode(1, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x7f, 1, 1),
-		"stray bits at the end":         "AQMHCR", // AQMHCQ with a bit set that stands for nothing
+		"stray bits at the end":         "AQMHCR", // AQMHCQ with a padding bit set
 		"a number with a needless byte": encode(1, 0x83, 0, 7, 9),
 		"very long":                     strings.Repeat("A", 1<<20),
 	} {
@@ -70,7 +70,7 @@ func TestParseTokenRefuses(t *testing.T) {
 	}
 }
 
-// The longest token must be within what ParseToken looks at.
+// The longest token must fit ParseToken's length limit.
 func TestLongestTokenIsParsed(t *testing.T) {
 	longest := replication.Token{Epoch: math.MaxUint64, XID: math.MaxUint64, LSN: math.MaxUint64}
 	if n := len(longest.String()); n > 64 {

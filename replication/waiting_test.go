@@ -18,7 +18,7 @@ import (
 	"github.com/shortline/shortline/replication"
 )
 
-// While a transaction hangs, and then fails, writes to other stores go on as if there were nothing, and those to its stores wait.
+// A transaction hangs and then fails. Writes to its stores wait, and writes to other stores are not affected.
 func TestBatcherTransactionThatHangsHoldsUpItsStoresOnly(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store, calls := newCluster(t), 0
@@ -50,7 +50,7 @@ func TestBatcherTransactionThatHangsHoldsUpItsStoresOnly(t *testing.T) {
 	})
 }
 
-// A transaction begins at once if none is under way; beside n others after n times Linger, or with MaxItems.
+// A transaction begins at once if none is running. Beside n others, it begins after n times Linger or at MaxItems.
 func TestBatcherWaitsForCompanyOnlyBesideOthers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := &ledger{gate: make(chan struct{})}
@@ -78,7 +78,7 @@ func TestBatcherWaitsForCompanyOnlyBesideOthers(t *testing.T) {
 		begun("after 2 ms", "a", "b c")
 		b.submit(t.Context(), write("d"))
 		time.Sleep(3 * time.Millisecond)
-		b.submit(t.Context(), write("a")) // is under way, and does not count
+		b.submit(t.Context(), write("a")) // store a is busy, so this does not count
 		begun("beside two, after 3 ms", "a", "b c")
 		time.Sleep(time.Millisecond)
 		begun("beside two, after 4 ms", "a", "b c", "d")
@@ -98,7 +98,7 @@ func TestBatcherWaitsForCompanyOnlyBesideOthers(t *testing.T) {
 	})
 }
 
-// A store that has committed nothing for a second is not given many transactions at once, until one has succeeded.
+// After a second without commits, the batcher starts only a few transactions until one succeeds.
 func TestBatcherBeginsGently(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := &ledger{}
@@ -106,7 +106,7 @@ func TestBatcherBeginsGently(t *testing.T) {
 		for _, when := range []string{"at the start", "after a second without any"} {
 			store.gate = make(chan struct{})
 			before := len(store.tried())
-			begun := func(ms int) int { // after as many more ms, with a write in each
+			begun := func(ms int) int { // submits one write per ms, then counts the transactions
 				for i := range ms {
 					b.submit(t.Context(), write(fmt.Sprint(len(store.tried()), "-", i)))
 					time.Sleep(time.Millisecond)
@@ -131,7 +131,8 @@ func TestBatcherBeginsGently(t *testing.T) {
 	})
 }
 
-// A write to several stores that waits for one of them is not overtaken by later ones to the others, and no others wait for it.
+// A write to several stores may wait for one of them. Later writes to its other stores do not overtake it, and
+// unrelated writes do not wait.
 func TestBatcherOvertakesOnlyWhereNothingIsInCommon(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := &ledger{gate: make(chan struct{})}
@@ -154,7 +155,7 @@ func TestBatcherOvertakesOnlyWhereNothingIsInCommon(t *testing.T) {
 	})
 }
 
-// What cannot go is looked through only so far, whatever waits; it all goes in the end.
+// The batcher skips only a bounded number of blocked writes. All writes are committed in the end.
 func TestBatcherManyWritesToOneStore(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := &ledger{gate: make(chan struct{})}
@@ -288,7 +289,7 @@ func TestBatcherShutdownWithSeveralInFlight(t *testing.T) {
 	})
 }
 
-// Committed may take its time: it holds up what its transaction wrote, and no more.
+// A slow Committed delays only its own transaction's writes.
 func TestBatcherCommittedThatBlocks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		hold, calls := make(chan struct{}), make(chan replication.Token, 10)
@@ -315,8 +316,8 @@ func TestBatcherCommittedThatBlocks(t *testing.T) {
 	})
 }
 
-// A store that hangs while a failed batch is tried again one by one is the cause for those that come after, and not their
-// neighbour; an unknown outcome is its own write's only.
+// If the store hangs while a failed batch is retried write by write, the remaining writes get that error, not their bad
+// neighbour's. An unknown outcome applies only to its own write.
 func TestBatcherCauseForThoseNotTriedAgain(t *testing.T) {
 	for name, c := range map[string]struct {
 		fault     fault
@@ -329,7 +330,7 @@ func TestBatcherCauseForThoseNotTriedAgain(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				store, calls := newCluster(t), 0
 				b := startBatcher(t, store, replication.BatcherConfig{})
-				store.fault = func([]string) fault { // of the first, the batch, the poison alone, and a alone
+				store.fault = func([]string) fault { // the calls are: first, the batch, poison alone, a alone
 					if calls++; calls == 4 {
 						return c.fault
 					}
@@ -358,7 +359,7 @@ func TestBatcherCauseForThoseNotTriedAgain(t *testing.T) {
 	}
 }
 
-// fault is what becomes of a commit.
+// fault is the outcome of a commit.
 type fault int
 
 const (
@@ -371,18 +372,18 @@ const (
 
 var errDisk = errors.New("the disk is full")
 
-// cluster is a Committer that takes several commits at once, each for a while of virtual time, and watches that no two of
-// them have a store in common. A write is known by the Length of its updates, which no other write has; one whose first store
-// is "poison" makes the commit fail.
+// cluster is a Committer that runs commits concurrently, each for some virtual time. It checks that no two of them
+// share a store. It identifies a write by the unique Length of its updates. A write whose first store is "poison" makes
+// the commit fail.
 type cluster struct {
 	t     *testing.T
-	fault func(stores []string) fault // called with mu held, as is takes
+	fault func(stores []string) fault // fault and takes are called with mu held
 	takes func() time.Duration
 
 	mu       sync.Mutex
 	inFlight int              // guarded by mu
 	busy     map[string]bool  // guarded by mu: stores that are being written
-	most     int              // guarded by mu: commits in flight
+	most     int              // guarded by mu: the peak of inFlight
 	log      map[string][]int // guarded by mu: the writes of each store as they were committed
 	last     uint64           // guarded by mu: XID
 }
@@ -394,7 +395,7 @@ func newCluster(t *testing.T) *cluster {
 		busy: map[string]bool{}, log: map[string][]int{}}
 }
 
-// numbered makes a write to the stores that is known by n.
+// numbered makes a write to the stores, identified by n.
 func numbered(n int, stores ...string) (w replication.Write) {
 	for _, id := range stores {
 		w.Items = append(w.Items,
@@ -475,7 +476,7 @@ func (c *cluster) leave(stores []string) {
 	c.inFlight--
 }
 
-// sent is a write and what came of it.
+// sent is a write and its outcome.
 type sent struct {
 	n      int
 	stores []string
@@ -483,9 +484,9 @@ type sent struct {
 	err    error
 }
 
-// TestBatcherProperty lets clients write to random stores, one and several, poison, give up and be refused, while
-// transactions with some stores fail in every way, and then holds every answer against what the store has. That every client ends is
-// the proof that each Submit was answered.
+// TestBatcherProperty runs clients that write to one or several random stores, send poison, give up and get refused.
+// Transactions on some stores fail in every possible way. The test then checks every answer against the store. All
+// clients must finish, which proves that each Submit was answered.
 func TestBatcherProperty(t *testing.T) {
 	seeds := 40
 	if testing.Short() {
@@ -499,7 +500,7 @@ func TestBatcherProperty(t *testing.T) {
 			cfg := replication.BatcherConfig{InFlight: 1 + rng.IntN(6), MaxItems: 1 + rng.IntN(12),
 				MaxWaiting: 30 + rng.IntN(40), CommitTimeout: time.Second}
 			b := replication.NewBatcher(store, cfg)
-			sick := rng.IntN(4) // so many stores are; perhaps none
+			sick := rng.IntN(4) // how many stores fail; may be 0
 			faults := rand.New(rand.NewPCG(uint64(seed), 8))
 			store.fault = func(stores []string) fault {
 				ill := slices.ContainsFunc(stores, func(id string) bool {
@@ -549,7 +550,7 @@ func TestBatcherProperty(t *testing.T) {
 	}
 }
 
-// writeForAWhile is a client that sends the next write once the last is answered, and goes when the Batcher is closed.
+// writeForAWhile is a client that sends one write at a time. It stops when the Batcher is closed.
 func writeForAWhile(t *testing.T, b *replication.Batcher, client int, rng *rand.Rand) (log []sent) {
 	for i := 1; ; i++ {
 		s := sent{n: 1_000_000*(client+1) + i}
@@ -590,7 +591,7 @@ func writeForAWhile(t *testing.T, b *replication.Batcher, client int, rng *rand.
 
 var errWithdrawn = errors.New("withdrawn")
 
-// audit holds the answers of each client, in the order in which it got them, against the store.
+// audit checks each client's answers, in order, against the store.
 func audit(t *testing.T, store *cluster, logs [][]sent, kinds map[string]int, sick bool) {
 	times := map[int]int{}
 	for _, log := range store.log {
@@ -619,7 +620,7 @@ func audit(t *testing.T, store *cluster, logs [][]sent, kinds map[string]int, si
 					written = len(s.stores)
 				}
 			case errors.Is(s.err, errPoison) && (strings.HasPrefix(s.stores[0], "poison") || sick):
-				kind = "poison" // or behind one in a batch that was given up because of an unknown outcome
+				kind = "poison" // or it followed poison in a batch that was abandoned after an unknown outcome
 			case errors.Is(s.err, errDisk) && sick:
 				kind = "disk"
 			case errors.Is(s.err, context.DeadlineExceeded) && sick:

@@ -18,8 +18,7 @@ const benchStores = 100_000
 
 func benchID(i int) shortline.StoreID { return shortline.StoreID(fmt.Sprintf("store-%07d", i)) }
 
-// BenchmarkCommit commits batches of queue updates of stores far apart, each kept safe by fsync, from one goroutine and
-// from four.
+// BenchmarkCommit commits batches of queue updates for scattered stores, with fsync, from one goroutine and from four.
 func BenchmarkCommit(b *testing.B) {
 	p := startServer(b, planet.PostgresConfig{
 		Name: "bench", Settings: map[string]string{"shared_buffers": "256MB", "max_wal_size": "4GB"},
@@ -53,7 +52,7 @@ func benchCommits(b *testing.B, s *Store, lanes, n int) {
 				writes := make([]replication.Write, n)
 				first := rng.IntN(benchStores)
 				for i := range writes {
-					// Each lane has stores of its own, as lanes by hash of the id do.
+					// Each lane has its own stores, because concurrent transactions never share one.
 					j := (first + i*7919) % benchStores
 					writes[i].Items = []replication.Item{length(benchID(j-j%lanes+lane), rng.IntN(40))}
 				}
@@ -75,8 +74,8 @@ func benchCommits(b *testing.B, s *Store, lanes, n int) {
 	}
 }
 
-// BenchmarkPrune drops changes that are too old; an operation is one of them. wal-B/op is what that writes to the log, beside
-// committed-wal-B/op, which is what a queue update had cost before (batches of 500).
+// BenchmarkPrune deletes old changes, one per operation. wal-B/op is the WAL that this writes. For comparison,
+// committed-wal-B/op is the WAL of the original queue update, in batches of 500.
 func BenchmarkPrune(b *testing.B) {
 	p := startServer(b, planet.PostgresConfig{Name: "prune"})
 	name := newDatabase(b, p)

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// A clock that is off is told at the start, with the remedy.
+// Clock skew is logged at the start, with the remedy.
 func TestClockSkewIsTold(t *testing.T) {
 	p := sharedServer(t)
 	dsn := p.DSN(owner, newDatabase(t, p))
@@ -32,7 +32,7 @@ func TestClockSkewIsTold(t *testing.T) {
 	}
 }
 
-// What may be the time that the answer took is not told as a clock that is off.
+// A difference that the round trip can explain is not reported as skew.
 func TestSkewNote(t *testing.T) {
 	for _, c := range []struct {
 		ahead, give time.Duration

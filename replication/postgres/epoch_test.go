@@ -13,7 +13,7 @@ import (
 	"github.com/shortline/shortline/replication"
 )
 
-// lease is a gate that a test closes after so many checks.
+// lease is a gate that closes after a set number of checks.
 type lease struct {
 	epoch uint64
 	left  atomic.Int64
@@ -26,7 +26,8 @@ func (l *lease) Check() (uint64, error) {
 	return l.epoch, nil
 }
 
-// A lease that ends before COMMIT leaves nothing; one that ends after it leaves the outcome unknown, whatever is stored.
+// If the lease ends before COMMIT, nothing is written. If it ends afterwards, the outcome is unknown, whatever is
+// stored.
 func TestGate(t *testing.T) {
 	p := sharedServer(t)
 	gate := &lease{epoch: 1}
@@ -125,14 +126,14 @@ func TestBeginEpoch(t *testing.T) {
 	if forks != 2 {
 		t.Errorf("%d of 2 forks are recorded", forks)
 	}
-	// What a switchover left behind does not stop it, nor does a commit that nobody confirms.
+	// The fence that a switchover left does not stop BeginEpoch.
 	exec(t, watch, "ALTER DATABASE "+name+" SET default_transaction_read_only = on")
 	if _, err := BeginEpoch(deadline(t), dsn, Epoch{Number: 6, Fork: replication.NoFork}); err != nil {
 		t.Errorf("in a database that is fenced: %v", err)
 	}
 }
 
-// What the server does not take is ErrNotPrimary where nothing was written and the fault is not of the write.
+// A refused write gets ErrNotPrimary if nothing was written and the write is not at fault.
 func TestNotPrimary(t *testing.T) {
 	p := startServer(t, planet.PostgresConfig{Name: "notprimary", NoFsync: true})
 	name := newDatabase(t, p)
@@ -150,7 +151,8 @@ func TestNotPrimary(t *testing.T) {
 	exec(t, admin, "ALTER DATABASE "+name+" SET default_transaction_read_only = on")
 	exec(t, admin, "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = $1", owner)
 	refuses("fenced")
-	eventually(t, "fenced, it does not tell how far it is", func() bool { // a connection that was ended may come first
+	// The first attempt may get a terminated connection.
+	eventually(t, "fenced, it does not tell how far it is", func() bool {
 		head, err := s.PrimaryHead(deadline(t))
 		if err == nil {
 			t.Fatalf("fenced, it tells how far it is: %+v", head)

@@ -21,7 +21,7 @@ func others(t *testing.T, p host) *pgx.Conn {
 	return conn
 }
 
-// A transaction of another database that stays open does not hold up the feed. One of ours does, and what it writes comes in its place.
+// An open transaction in another database does not block the feed. One of ours does, and its changes appear in order.
 func TestFloor(t *testing.T) {
 	p := sharedServer(t)
 	s := openStore(t, Config{Write: p.DSN(owner, newDatabase(t, p))})
@@ -41,7 +41,7 @@ func TestFloor(t *testing.T) {
 	ours := begin(t, s)
 	_, later := commitAll(t, s, put("c", "C"))
 	eventually(t, "all before ours is below the horizon", func() bool {
-		_, err := s.PrimaryHead(deadline(t)) // which looks for a floor
+		_, err := s.PrimaryHead(deadline(t)) // this tries a floor
 		check(t, err)
 		return head(t, s).Horizon >= ours.xid
 	})
@@ -75,7 +75,7 @@ func TestCommitsCarryTheirFloor(t *testing.T) {
 	}
 
 	var second replication.Token
-	eventually(t, "two commits have consecutive numbers", func() bool { // other tests draw numbers, too
+	eventually(t, "two commits have consecutive numbers", func() bool { // other tests use xids too
 		first := begin(t, s)
 		defer first.release()
 		name := strconv.FormatUint(first.xid, 10)
@@ -102,7 +102,8 @@ func TestCommitsCarryTheirFloor(t *testing.T) {
 	}
 }
 
-// A node that writes to the primary and reads from a standby hears of two oldest transactions. That of the standby tells nothing of the primary.
+// A node that writes to the primary and reads from a standby sees two oldest transactions. The standby's says nothing
+// about the primary.
 func TestFloorGoesByThePrimary(t *testing.T) {
 	var f floors
 	row := func(oldest uint64, follows bool) *headRow {
@@ -117,7 +118,7 @@ func TestFloorGoesByThePrimary(t *testing.T) {
 	}
 }
 
-// Nobody reads from the primary. The node that wrote has the floor raised, though nobody asks how far the primary is.
+// Nobody reads from the primary or asks for its position. The node that wrote still raises the floor.
 func TestFloorBehindAStandby(t *testing.T) {
 	p, standby, name := startPair(t)
 	s := openStore(t, Config{Write: p.DSN(owner, name), Read: standby.DSN(owner, name)})
@@ -130,7 +131,8 @@ func TestFloorBehindAStandby(t *testing.T) {
 	})
 }
 
-// An hour of 200 writes a second in virtual time. The server is a model; when a floor is looked for is decided as ever.
+// This plays an hour of 200 writes a second in virtual time. The server is a model, but the real code decides when to
+// try a floor.
 func TestFloorForAnHour(t *testing.T) {
 	free, _ := playHour(false)
 	held, floors := playHour(true)
@@ -165,7 +167,7 @@ func playHour(held bool) (delays []time.Duration, written int) {
 		if len(unseen) > 1000 { // the feed is stuck
 			break
 		}
-		ours := next // the oldest of our transactions that is open
+		ours := next // our oldest open transaction
 		if i := slices.IndexFunc(unseen, func(w write) bool { return w.end > at }); i >= 0 {
 			ours = unseen[i].xid
 		}

@@ -18,7 +18,7 @@ import (
 	"github.com/shortline/shortline/replication"
 )
 
-// shared is the server of all tests that need nothing special of one; it begins with the first of them.
+// shared is the server for all tests without special needs. The first of them starts it.
 var shared struct {
 	once   sync.Once
 	server *planet.Postgres
@@ -42,11 +42,11 @@ func TestMain(m *testing.M) {
 
 // Roles of the shared server.
 const (
-	owner = "shortline" // without rights but those on the databases that are made for it
-	hasty = "hasty"     // without any, and its commits wait for no standby
+	owner = "shortline" // has rights only on its own databases
+	hasty = "hasty"     // has no rights, and its commits wait for no standby
 )
 
-// long bounds what should take a moment; nothing depends on how long it takes.
+// long is a generous timeout for quick operations. No test depends on their speed.
 const long = 2 * time.Minute
 
 func deadline(t testing.TB) context.Context {
@@ -77,10 +77,10 @@ func sharedServer(t testing.TB) host {
 	return shared.server
 }
 
-// lentServer names what lend returns in the environment of a process whose tests use the server of this one.
+// lentServer is the environment variable that passes the result of lend to a process that shares this server.
 const lentServer = "SHORTLINE_TEST_POSTGRES"
 
-// lend is how other processes connect: as the superuser, and as any other role.
+// lend returns how other processes connect, as the superuser and as any other role.
 func lend(p host) string {
 	return lentServer + "=" + p.DSN(planet.Superuser, planet.Superuser) + " " + p.DSN(owner, owner)
 }
@@ -95,7 +95,7 @@ func (l lent) DSN(role, database string) string {
 	return strings.NewReplacer("//"+owner+":", "//"+role+":", "/"+owner+"?", "/"+database+"?").Replace(others)
 }
 
-// startServer starts a server of t's own.
+// startServer starts a server for t alone.
 func startServer(t testing.TB, cfg planet.PostgresConfig) *planet.Postgres {
 	t.Helper()
 	planet.Need(t)

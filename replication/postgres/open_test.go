@@ -27,7 +27,7 @@ import (
 //go:embed grants.sql
 var grants string
 
-// Several nodes start at once on an empty database: one migrates, all have one epoch and one beginning.
+// Several nodes start at once on an empty database. One migrates, and all see the same epoch, which begins only once.
 func TestConcurrentOpens(t *testing.T) {
 	p := sharedServer(t)
 	dsn := p.DSN(owner, newDatabase(t, p))
@@ -56,8 +56,8 @@ func TestConcurrentOpens(t *testing.T) {
 	check(t, Migrate(deadline(t), dsn)) // again
 }
 
-// An empty database is made the deployment's on its first day only. Later it is one that somebody made instead of a lost one, and what is
-// written there would go with it.
+// Only a new deployment accepts an empty database. Later, an empty one is a stand-in for a lost one, and writes to it
+// would be discarded with it.
 func TestEmptyDatabaseOfAnOldDeployment(t *testing.T) {
 	p := sharedServer(t)
 	dsn := p.DSN(owner, newDatabase(t, p))
@@ -91,7 +91,7 @@ func TestMigrationNames(t *testing.T) {
 	}
 }
 
-// Whatever keeps a store from opening is said in one line with the remedy, and without a password.
+// Every error of Open is one line, with the remedy and without a password.
 func TestOpenRefuses(t *testing.T) {
 	p := sharedServer(t)
 	good := p.DSN(owner, newDatabase(t, p))
@@ -112,7 +112,7 @@ func TestOpenRefuses(t *testing.T) {
 		}
 		return p.DSN(role, name)
 	}
-	silent, err := net.Listen("tcp", "127.0.0.1:0") // takes connections and says nothing
+	silent, err := net.Listen("tcp", "127.0.0.1:0") // accepts connections and never answers
 	check(t, err)
 	defer silent.Close()
 	free, err := net.Listen("tcp", "127.0.0.1:0")
@@ -174,7 +174,8 @@ func TestOpenRefuses(t *testing.T) {
 	}
 }
 
-// The roles of grants.sql suffice, and none has more than it needs. Who runs it need not be a superuser: managed services give nobody that.
+// The roles of grants.sql have enough rights, and no more. The script needs no superuser, because managed services
+// offer none.
 func TestGrants(t *testing.T) {
 	const master = "master"
 	p := startServer(t, planet.PostgresConfig{Name: "grants", NoFsync: true, Roles: []string{master}})
@@ -202,7 +203,7 @@ func TestGrants(t *testing.T) {
 	w[0].Idempotency = &replication.Idempotency{Key: "k", TTL: time.Hour}
 	_, _, err = s.Commit(deadline(t), w)
 	check(t, err)
-	if n := len(page(t, s, start).Changes); n != 4 { // the last one opens the store
+	if n := len(page(t, s, start).Changes); n != 4 { // the last one clears the closing
 		t.Errorf("the feed has %d changes", n)
 	}
 	if _, err := s.Snapshot(deadline(t), "", 10); err != nil {
@@ -248,7 +249,7 @@ func startPair(t *testing.T) (p, standby *planet.Postgres, name string) {
 	return p, standby, name
 }
 
-// A node reads from its standby what it wrote to the primary, in order, and its token tells when that is there.
+// A node reads its writes from its standby, in order. The token says when they have arrived.
 func TestStandby(t *testing.T) {
 	p, standby, name := startPair(t)
 	s := openStore(t, Config{Write: p.DSN(owner, name), Read: standby.DSN(owner, name)})
@@ -297,7 +298,8 @@ func TestStandby(t *testing.T) {
 		t.Errorf("the standby showed %d changes, the primary %d", len(seen), len(want))
 	}
 
-	// The standby tells until when it has everything, also when it has replayed nothing since it was started; a primary always has.
+	// A standby reports up to when it is complete, even if it has replayed nothing since its start. A primary is always
+	// complete.
 	standing := func() replication.Standing {
 		st, err := s.Standing(deadline(t))
 		check(t, err)
@@ -323,13 +325,13 @@ func TestStandby(t *testing.T) {
 		t.Errorf("the primary says %+v, %v", st, err)
 	}
 
-	// Who has one connection needs it for reads.
+	// A store with only one read connection cannot spare it for Await.
 	if _, err := openStore(t, Config{Write: p.DSN(owner, name), ReadConns: 1}).Await(deadline(t), 0,
 		time.Minute); err == nil {
 		t.Error("the only connection for reads waits for the log")
 	}
 
-	// Both tell that their log moves, and that it does not.
+	// Both servers report when their WAL moves and when it does not.
 	for name, s := range map[string]*Store{"standby": s, "primary": onPrimary} {
 		await := func(before uint64, d time.Duration) uint64 {
 			at, err := s.Await(deadline(t), before, d)
@@ -351,7 +353,7 @@ func TestStandby(t *testing.T) {
 	}
 }
 
-// A database of an older schema, such as that of a release, is brought forward with what is in it.
+// A database with an older schema, such as a released one, is migrated and keeps its data.
 func TestOpenMigratesAnOldDatabase(t *testing.T) {
 	p := sharedServer(t)
 	for version, more := range map[int64][]string{
@@ -372,8 +374,10 @@ func TestOpenMigratesAnOldDatabase(t *testing.T) {
 			for _, sql := range append([]string{
 				`INSERT INTO shortline.stores VALUES ('a', 3, false, 1, '{"id":"a","name":"A","lat":1,"lng":2}'), ` +
 					`('gone', 2, true, NULL, '')`,
-				`INSERT INTO shortline.queues (store, live, service_s, rev, length, observed_at, hour, samples, sum, sumsq, min, max)
-				VALUES ('a', true, 0, 7, 4, '2026-11-23T09:10:00Z', '2026-11-23T09:00:00Z', 1, 4, 16, 4, 4), ('gone', false, 0, 5, NULL, NULL, '2026-11-23T09:00:00Z', 0, 0, 0, 0, 0)`,
+				`INSERT INTO shortline.queues (store, live, service_s, rev, length, observed_at,
+					hour, samples, sum, sumsq, min, max)
+				VALUES ('a', true, 0, 7, 4, '2026-11-23T09:10:00Z', '2026-11-23T09:00:00Z', 1, 4, 16, 4, 4),
+					('gone', false, 0, 5, NULL, NULL, '2026-11-23T09:00:00Z', 0, 0, 0, 0, 0)`,
 				`INSERT INTO shortline.changes (id, epoch, committed_at, kind, rev, subject, length, ` +
 					`observed_at) VALUES (1, 1, '2026-11-23T09:10:00Z', 3, 7, 'a', 4, '2026-11-23T09:10:00Z')`,
 				`INSERT INTO shortline.idempotency VALUES ('s', 'k', decode(repeat('00', 32), 'hex'),

@@ -18,7 +18,7 @@ import (
 	"github.com/shortline/shortline/replication"
 )
 
-// early is a transaction that has its number, and what it writes comes later.
+// early is a transaction that gets its xid first and writes later.
 type early struct {
 	*testing.T
 	release func()
@@ -69,8 +69,8 @@ func head(t testing.TB, s *Store) replication.Head {
 	return h
 }
 
-// Two transactions write one store and commit against the order of their numbers: the feed has them by number, and rev
-// tells which was last.
+// Two transactions write one store and commit in reverse xid order. The feed lists them by xid, and the rev says which
+// was last.
 func TestRevDecides(t *testing.T) {
 	p := sharedServer(t)
 	s := openStore(t, Config{Write: p.DSN(owner, newDatabase(t, p))})
@@ -101,8 +101,7 @@ func TestRevDecides(t *testing.T) {
 	}
 }
 
-// An update that is too old to be applied is answered with what another transaction of a greater number has written: the token
-// stands for that, too.
+// A stale update is answered with what a transaction with a greater xid wrote. The token must cover that too.
 func TestTokenOfWhatOthersWrote(t *testing.T) {
 	p := sharedServer(t)
 	n, until := 3, time.Now().Add(time.Hour)
@@ -133,7 +132,7 @@ func TestTokenOfWhatOthersWrote(t *testing.T) {
 	}
 }
 
-// A delete below the cursor of a reader that begins now, after a put above it (docs/design/feed.md, rule 3).
+// A put commits above a new reader's cursor, and then a delete commits below it (docs/design/feed.md, rule 3).
 func TestTombstoneBelowCursor(t *testing.T) {
 	p := sharedServer(t)
 	s := openStore(t, Config{Write: p.DSN(owner, newDatabase(t, p))})
@@ -163,7 +162,7 @@ func TestTombstoneBelowCursor(t *testing.T) {
 	}
 }
 
-// An open transaction holds the horizon; without it its change would appear behind the reader.
+// An open transaction holds the horizon back. Otherwise its change would appear behind the reader.
 func TestHorizon(t *testing.T) {
 	p := sharedServer(t)
 	s := openStore(t, Config{Write: p.DSN(owner, newDatabase(t, p))})
@@ -189,7 +188,7 @@ func TestHorizon(t *testing.T) {
 	}
 }
 
-// A change of epoch waits for commits under way, and later commits are in the new one, also a report whose row is remembered.
+// A change of epoch waits for running commits. Later commits belong to the new epoch, even a report with a cached row.
 func TestEpoch(t *testing.T) {
 	for kind, item := range map[string]replication.Item{"store": put("x", "X"), "report": length("x", 2)} {
 		t.Run(kind, func(t *testing.T) {
@@ -224,7 +223,7 @@ func TestEpoch(t *testing.T) {
 	}
 }
 
-// waits returns the process of ours that waits for something in the database, 0 where none does.
+// waits returns the pid of our backend with the given wait event, or 0.
 func waits(t testing.TB, conn *pgx.Conn, database, kind, event string) (pid int) {
 	t.Helper()
 	check(t, conn.QueryRow(deadline(t), `SELECT coalesce(max(pid), 0) FROM pg_stat_activity
@@ -233,7 +232,7 @@ func waits(t testing.TB, conn *pgx.Conn, database, kind, event string) (pid int)
 	return pid
 }
 
-// deadlocks remembers what is logged of deadlocks: a commit begins anew after one, but the order of locks must not allow it.
+// deadlocks collects log lines about deadlocks. A commit would retry after one, but the lock order must prevent them.
 type deadlocks struct {
 	slog.Handler
 	mu   sync.Mutex
@@ -254,8 +253,8 @@ func (d *deadlocks) Handle(_ context.Context, r slog.Record) error {
 	return nil
 }
 
-// Several writers make, change and delete the same few stores, each in an order of its own, while the feed is tailed:
-// nothing is missed, nothing comes twice, each row's revs are 1, 2, 3, …, and nobody waits in a circle.
+// Several writers create, change and delete the same few stores in different orders, while the test follows the feed.
+// Nothing is missed or repeated, each row's revs are 1, 2, 3, …, and there is no deadlock.
 func TestConcurrentCommits(t *testing.T) {
 	p := sharedServer(t)
 	d := &deadlocks{Handler: slog.DiscardHandler}
@@ -332,7 +331,7 @@ func checkRevs(t *testing.T, changes []shortline.Change) {
 	}
 	for row, all := range revs {
 		slices.Sort(all)
-		if strings.HasPrefix(row, "queue") { // a delete of a store without a queue repeats the tombstone's
+		if strings.HasPrefix(row, "queue") { // deleting a store without a queue repeats the tombstone's rev
 			all = slices.Compact(all)
 		}
 		for i, rev := range all {
@@ -344,7 +343,7 @@ func checkRevs(t *testing.T, changes []shortline.Change) {
 	}
 }
 
-// Of several transactions that make the same store or keep the same key, one does and the others follow it.
+// If several transactions create the same store or idempotency key, one wins and the others see its row.
 func TestConcurrentCreation(t *testing.T) {
 	p := sharedServer(t)
 	s := openStore(t, Config{Write: p.DSN(owner, newDatabase(t, p))})
@@ -356,7 +355,7 @@ func TestConcurrentCreation(t *testing.T) {
 		var wg sync.WaitGroup
 		for w := range writers {
 			wg.Go(func() {
-				// In different orders, under different names, with one key for all.
+				// The writers use different orders and names, but the same key.
 				ids := []shortline.StoreID{
 					shortline.StoreID(fmt.Sprint("a", round)), shortline.StoreID(fmt.Sprint("b", round)),
 				}

@@ -32,8 +32,8 @@ func copyDatabase(t *testing.T, from host, name string, to host) (copied string)
 	return copied
 }
 
-// A copy by pg_dump is followed at once, on the same server and on another one, whose transactions have smaller numbers. It is a deployment of its own:
-// what sessions have seen of the old one is lost to it, and is not taken for what comes after.
+// A feed can follow a pg_dump copy at once, on the same server or on one with smaller xids. The copy is a new
+// deployment. Tokens of the old one count as lost, and are not confused with later writes.
 func TestCopyOfAnotherServer(t *testing.T) {
 	p := sharedServer(t)
 	name := newDatabase(t, p)
@@ -65,7 +65,7 @@ func TestCopyOfAnotherServer(t *testing.T) {
 					t.Skip("nothing tells it, and its numbers are good")
 				}
 				dsn := to.DSN(owner, copyDatabase(t, p, name, to))
-				for range 2 { // the second time it is known
+				for range 2 { // the second time, the origin is already recorded
 					copied, err := Open(deadline(t), Config{Write: dsn})
 					check(t, err)
 					w := &witness{}

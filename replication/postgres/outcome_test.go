@@ -31,7 +31,7 @@ func TestOutcome(t *testing.T) {
 	}
 }
 
-// lonely starts a primary whose commits wait for a standby that does not exist, once alone is called.
+// lonely is a primary. After alone is called, its commits wait for a standby that does not exist.
 type lonely struct {
 	*planet.Postgres
 	name  string
@@ -56,7 +56,7 @@ func (l *lonely) alone(t *testing.T, names string) {
 		check(t, l.admin.QueryRow(deadline(t), "SHOW synchronous_standby_names").Scan(&is))
 		return is == names
 	})
-	// Backends read it by themselves; the checkpointer tells them whether anybody is to be waited for.
+	// Backends reload the setting themselves, but the checkpointer tells them whether to wait for a standby.
 	eventually(t, "commits wait, or do not", func() bool {
 		conn := connect(t, l.Postgres, l.name)
 		defer hangUp(conn)
@@ -94,15 +94,15 @@ func (l *lonely) waiting(t *testing.T, kind, event string) (pid int) {
 	return pid
 }
 
-// What becomes of a commit that waits for a standby is not known when the wait ends in any other way. What ends before
-// COMMIT has written nothing, and is said to have.
+// If a commit's wait for a standby is interrupted, its outcome is unknown. A transaction that ends before COMMIT has
+// written nothing, and the error says so.
 func TestOutcomeUnknown(t *testing.T) {
 	l := startLonely(t)
 	dsn := l.DSN(owner, l.name)
 	s := openStore(t, Config{Write: dsn})
 	commitAll(t, s, put("x", "X"), length("x", 1))
 
-	// Terminated while it waits for a row, which is before COMMIT.
+	// The session is terminated before COMMIT, while it waits for a row.
 	exec(t, l.admin, "BEGIN")
 	exec(t, l.admin, "SELECT FROM shortline.queues WHERE store = 'x' FOR UPDATE")
 	done := l.commit(s, length("x", 2))
@@ -165,7 +165,7 @@ func TestTerminatedBetween(t *testing.T) {
 	}
 }
 
-// A commit whose time is up is left to wait for its standby: to cancel it would show what no standby has.
+// A commit that times out keeps waiting for its standby. Cancelling it would expose a write that no standby has.
 func TestDeadlineDoesNotCancel(t *testing.T) {
 	l := startLonely(t)
 	s := openStore(t, Config{Write: l.DSN(owner, l.name), CommitTimeout: 2 * time.Second})

@@ -11,7 +11,7 @@ import (
 	"github.com/shortline/shortline/replication"
 )
 
-// A server whose functions of the log answer errors, as that of a managed service may, does all the same.
+// The store works on a server whose WAL functions fail, as on some managed services.
 func TestServerThatHidesItsLog(t *testing.T) {
 	log, err := os.Create(filepath.Join(t.TempDir(), "log"))
 	check(t, err)
@@ -43,7 +43,7 @@ func TestServerThatHidesItsLog(t *testing.T) {
 	if w.revs["a"] != 3 {
 		t.Errorf("the queue has come to rev %d, want 3", w.revs["a"])
 	}
-	_, _ = s.Await(deadline(t), 0, 0) // these two cannot tell, and do not ask
+	_, _ = s.Await(deadline(t), 0, 0) // these two fail without querying the server
 	_, _ = s.Lag(deadline(t))
 	check(t, p.StopFast())
 	said, err := os.ReadFile(log.Name())

@@ -15,11 +15,11 @@ import (
 	"github.com/shortline/shortline/internal/launch"
 )
 
-// startPooler puts PgBouncer in front of a database and returns the DSN by which that is reached.
+// startPooler puts PgBouncer in front of a database and returns the pooler's DSN.
 func startPooler(t *testing.T, dsn, mode string) string {
 	t.Helper()
 	program, err := osexec.LookPath("pgbouncer")
-	if err != nil { // where Debian has it, which is not on everybody's path
+	if err != nil { // try Debian's location, which is not always in PATH
 		program, err = osexec.LookPath("/usr/sbin/pgbouncer")
 	}
 	if err != nil {
@@ -32,7 +32,7 @@ func startPooler(t *testing.T, dsn, mode string) string {
 	check(t, err)
 	u, err := url.Parse(dsn)
 	check(t, err)
-	dir, err := os.MkdirTemp("", "pooler") // which others than root may enter
+	dir, err := os.MkdirTemp("", "pooler") // users other than root need access to it
 	check(t, err)
 	t.Cleanup(func() { check(t, os.RemoveAll(dir)) })
 	password, _ := u.User.Password()
@@ -67,7 +67,8 @@ pool_mode = %s
 	return u.String()
 }
 
-// A pooler that keeps sessions is as good as the server itself. One that does not is refused by its name, also by who looks for faults.
+// A pooler in session mode works like the server itself. Open and Inspect refuse any other, with an error that names
+// the pooler.
 func TestPooler(t *testing.T) {
 	p := sharedServer(t)
 	dsn := startPooler(t, p.DSN(owner, newDatabase(t, p)), "session")

@@ -24,7 +24,7 @@ func run(t *testing.T, s *Store) {
 	})
 }
 
-// A patient store opens without its servers, holds writes off, and is whole once they are there.
+// A patient store opens without its servers and refuses writes. It works fully once they are up.
 func TestPatience(t *testing.T) {
 	p := startServer(t, planet.PostgresConfig{Name: "patient", NoFsync: true})
 	dsn := p.DSN(owner, newDatabase(t, p))
@@ -50,7 +50,7 @@ func TestPatience(t *testing.T) {
 	if h := head(t, s); h.Epoch != 1 {
 		t.Errorf("the head is %+v", h)
 	}
-	// What will not be over by itself is refused also by a patient one.
+	// Even a patient store refuses to open after a permanent error.
 	for name, dsn := range map[string]string{
 		"wrong password": strings.Replace(dsn, ":"+url.QueryEscape(p.Password())+"@", ":wrong@", 1),
 		"no database":    strings.Replace(dsn, "/test", "/nowhere", 1),
@@ -67,7 +67,7 @@ func TestPatientWithoutPrimary(t *testing.T) {
 	p := sharedServer(t)
 	dsn := p.DSN(owner, newDatabase(t, p))
 	check(t, Migrate(deadline(t), dsn))
-	l, err := net.Listen("tcp", "127.0.0.1:0") // takes connections and says nothing
+	l, err := net.Listen("tcp", "127.0.0.1:0") // accepts connections and never answers
 	check(t, err)
 	defer l.Close()
 	u, err := url.Parse(dsn)
@@ -79,7 +79,7 @@ func TestPatientWithoutPrimary(t *testing.T) {
 	}
 }
 
-// The region's own server is a standby at first; once it is promoted it takes writes without anything else being done.
+// The region's own server starts as a standby. After its promotion, the store takes writes without any further step.
 func TestRoams(t *testing.T) {
 	p := startServer(t, planet.PostgresConfig{Name: "roams", NoFsync: true})
 	name := newDatabase(t, p)

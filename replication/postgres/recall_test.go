@@ -11,7 +11,7 @@ import (
 	"github.com/shortline/shortline/replication"
 )
 
-// recalls is how many transactions of a store with a single connection have begun with rows from memory.
+// recalls counts the transactions that used cached rows. The store must have a single connection.
 func recalls(t *testing.T, s *Store) (n int) {
 	t.Helper()
 	check(t,
@@ -20,11 +20,11 @@ func recalls(t *testing.T, s *Store) (n int) {
 	return n
 }
 
-// trust has the next commit try what the store remembers.
+// trust makes the next commit try the cache.
 func trust(s *Store) { s.memory.read, s.memory.last = 0, time.Now().Add(time.Hour) }
 
-// A node that writes alone reads a queue's row once. What another node or a change of the store makes of it meanwhile is noticed:
-// no report is lost, and each answer and change is what it would be had the row been read.
+// A node that writes alone reads a queue's row only once. It notices if another node or a change of the store modifies
+// the row. No report is lost, and all answers and changes are the same as without the cache.
 func TestRecall(t *testing.T) {
 	p := sharedServer(t)
 	name := newDatabase(t, p)
@@ -48,7 +48,7 @@ func TestRecall(t *testing.T) {
 	}
 
 	length := 5
-	for range 6 { // by turns
+	for range 6 { // the nodes take turns
 		for _, s := range []*Store{other, mine} {
 			length++
 			s.memory.last = time.Now().Add(time.Hour)
@@ -84,7 +84,7 @@ func TestRecall(t *testing.T) {
 	}))
 }
 
-// A node that remembers the rows of an epoch writes nothing in it once it is over.
+// A node with cached rows writes nothing in their epoch after it has ended.
 func TestRecallEndsWithTheEpoch(t *testing.T) {
 	p := sharedServer(t)
 	cfg := Config{Write: p.DSN(owner, newDatabase(t, p)), WriteConns: 1}
@@ -98,7 +98,7 @@ func TestRecallEndsWithTheEpoch(t *testing.T) {
 	}
 }
 
-// Notes are written also where the queue's row is remembered, and reports after them need no read.
+// Notes are written even if the queue's row is cached. Later reports still need no read.
 func TestRecallKeepsNotes(t *testing.T) {
 	p := sharedServer(t)
 	s := openStore(t, Config{Write: p.DSN(owner, newDatabase(t, p)), WriteConns: 1})
@@ -130,7 +130,7 @@ func TestRecallKeepsNotes(t *testing.T) {
 	}
 }
 
-// An idempotency key holds also where nothing is read before it is written.
+// An idempotency key works even if nothing is read before the write.
 func TestRecallKeepsKeys(t *testing.T) {
 	p := sharedServer(t)
 	s := openStore(t, Config{Write: p.DSN(owner, newDatabase(t, p)), WriteConns: 1})
@@ -203,7 +203,7 @@ func TestMemory(t *testing.T) {
 		t.Errorf("in the next epoch %d rows are remembered", n)
 	}
 
-	// In vain each time: the tries become rare. Right each time: nothing is read any more.
+	// If the cache always misses, it is rarely tried. If it always hits, nothing is read any more.
 	tries := func(n int, same bool) (tried int) {
 		for range n {
 			m.keep(rows("a"), now, 8)

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// A server that takes no connection is tried by one reader at a time, now and then, however many there are.
+// While a server refuses connections, only one reader retries it in each interval, however many there are.
 func TestRedial(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	check(t, err)

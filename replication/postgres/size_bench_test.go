@@ -11,9 +11,11 @@ import (
 	"github.com/shortline/shortline/replication"
 )
 
-// BenchmarkSize tells what rows take with their indexes, after a vacuum, and what an update writes to the log: 12,000 demo
-// stores, each reporting its queue four times an hour for six hours. It is for capacity planning (docs/performance.md), not for speed: run
-// it once with -benchtime 1x. With key, each update has an idempotency row of its own, else none has.
+// BenchmarkSize measures the size of rows with their indexes after a vacuum, and the WAL per update. Each of 12,000
+// demo stores reports its queue four times an hour for six hours. With key, each update has its own idempotency row.
+// Otherwise none has.
+//
+// It is for capacity planning (docs/performance.md), not for speed. Run it once, with -benchtime 1x.
 func BenchmarkSize(b *testing.B) {
 	for _, keyed := range []bool{false, true} {
 		b.Run(fmt.Sprintf("key=%v", keyed), func(b *testing.B) {

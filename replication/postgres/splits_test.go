@@ -9,7 +9,7 @@ import (
 	"github.com/shortline/shortline/replication"
 )
 
-// Parts of a snapshot are about equal once the database has been analyzed; before, there is one.
+// After ANALYZE, the parts of a snapshot are about equal. Before it, there is only one part.
 func TestSplits(t *testing.T) {
 	p := sharedServer(t)
 	name := newDatabase(t, p)
@@ -31,7 +31,7 @@ func TestSplits(t *testing.T) {
 	counts := make([]int, 4)
 	for _, it := range items {
 		part, found := slices.BinarySearch(got, it.Put.ID)
-		_ = found // the id itself ends the part before
+		_ = found // the id itself belongs to the previous part
 		counts[part]++
 	}
 	for _, n := range counts {

@@ -16,8 +16,8 @@ import (
 	"github.com/shortline/shortline/replication"
 )
 
-// hand writes one queue, in transactions that take their numbers early and end late, in part or altogether undone. What is to
-// be undone has the length 0, all else 1.
+// hand writes one queue, in transactions that get their xids early and end late. Some roll back, partly or wholly.
+// Writes that will be rolled back have length 0, and all others have length 1.
 type hand struct {
 	store     shortline.StoreID
 	conn      *pgx.Conn
@@ -26,8 +26,10 @@ type hand struct {
 	undone    atomic.Uint64
 }
 
-const sqlHand = `WITH q AS (UPDATE shortline.queues SET rev = rev + 1, length = $3, observed_at = now() WHERE store = $1 RETURNING rev)
-	INSERT INTO shortline.changes (id, epoch, committed_at, kind, rev, subject, length, observed_at) SELECT $2, 1, now(), 3, rev, $1, $3, now() FROM q`
+const sqlHand = `WITH q AS (UPDATE shortline.queues SET rev = rev + 1, length = $3, observed_at = now()
+		WHERE store = $1 RETURNING rev)
+	INSERT INTO shortline.changes (id, epoch, committed_at, kind, rev, subject, length, observed_at)
+	SELECT $2, 1, now(), 3, rev, $1, $3, now() FROM q`
 
 func (h *hand) transaction() (err error) {
 	do := func(sql string, args ...any) {
@@ -37,7 +39,7 @@ func (h *hand) transaction() (err error) {
 	}
 	do("BEGIN")
 	do(sqlLockEpoch, lockEpoch)
-	if h.rng.IntN(2) == 0 { // else the first change brings the number, which may be one of a savepoint that is undone
+	if h.rng.IntN(2) == 0 { // otherwise the first change assigns the xid, perhaps in a savepoint that rolls back
 		do("SELECT pg_current_xact_id()")
 	}
 	end, kept, undone := "COMMIT", uint64(0), uint64(0)
@@ -76,8 +78,8 @@ func (h *hand) transaction() (err error) {
 	return err
 }
 
-// witness is a Target that holds each change it is given against those before: the revs of a queue are 1, 2, 3, … in the
-// order of the feed, for one hand writes it.
+// witness is a Target that checks each change against the earlier ones. A queue's revs must be 1, 2, 3, … in feed
+// order, because only one hand writes it.
 type witness struct {
 	mu     sync.Mutex // guards the rest
 	views  int
@@ -116,7 +118,7 @@ func (w *witness) Apply(changes []shortline.Change) {
 			w.faults = append(w.faults, fmt.Sprintf("%+v came twice", at))
 		case ch.Queue.Length == 0:
 			w.faults = append(w.faults, fmt.Sprintf("%+v came, and was rolled back", at))
-		case ch.Rev > w.revs[id]+1: // less may be, where the snapshot had it already
+		case ch.Rev > w.revs[id]+1: // a smaller rev is fine if the snapshot had it
 			w.faults = append(w.faults, fmt.Sprintf("rev %d of %s came after rev %d", ch.Rev, id, w.revs[id]))
 		}
 		w.given[at], w.revs[id] = true, max(w.revs[id], ch.Rev)
@@ -134,7 +136,7 @@ func (w *witness) found() []string {
 	return w.faults
 }
 
-// has holds what had been committed before f caught up against what came.
+// has checks that the witness got everything that was committed before f caught up.
 func (w *witness) has(t *testing.T, f *replication.Feed, hands []*hand) {
 	t.Helper()
 	want := map[shortline.StoreID]uint64{}
@@ -165,8 +167,8 @@ func keepBusy(ctx context.Context, t *testing.T, conn *pgx.Conn) {
 	}
 }
 
-// Transactions commit in another order than that of their numbers, roll back, and undo savepoints, while others of another database stay open, and while feeds follow them,
-// lose their sessions and go on from where they were, end and begin anew: nothing is missed, and nothing comes twice.
+// Transactions commit out of xid order, roll back and undo savepoints, while transactions in another database stay
+// open. Feeds follow them, resume after losing their sessions, and restart. Nothing is missed or repeated.
 func TestFeedMissesNothing(t *testing.T) {
 	limit := 3 * time.Second
 	if os.Getenv("SHORTLINE_TEST_LONG") == "1" {

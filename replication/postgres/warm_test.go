@@ -10,8 +10,8 @@ import (
 	"github.com/shortline/shortline/replication"
 )
 
-// A node whose region is not the primary has connections that know every statement of a report, and makes new ones when the server has
-// closed them; one that acknowledges writes leaves its connections alone.
+// A node outside the primary region keeps connections with all statements for reports prepared. It replaces those that
+// the server closes. A node that acknowledges writes leaves its connections alone.
 func TestWarm(t *testing.T) {
 	p := sharedServer(t)
 	name := newDatabase(t, p)

@@ -7,8 +7,8 @@ import (
 	"github.com/shortline/shortline/replication"
 )
 
-// checkFlow: what a line's reports tell of its pace is kept with the queue, and is the same however they are folded into
-// transactions and wherever it is read; it ends with the store.
+// checkFlow checks that the pace learned from reports is stored with the queue and deleted with the store. The pace is
+// the same in every kind of read, however the reports are folded into transactions.
 func checkFlow(r *rig) {
 	unknown := func(id shortline.StoreID) *shortline.Store {
 		s := place(id, "Store "+string(id))
@@ -52,7 +52,7 @@ func checkFlow(r *rig) {
 	if model.LearnedS == 0 {
 		r.Fatalf("this check is of no use: nothing is learned from %+v", flow)
 	}
-	late := update("single", 0) // not applied: the answer tells of what is stored
+	late := update("single", 0) // not applied, so the answer shows the stored state
 	expect(r, "service time with an older report", r.item(queue(late)).ServiceS, model.LearnedS)
 	for _, id := range []shortline.StoreID{"single", "folded", "given"} {
 		q := r.mustRow(id).Queue

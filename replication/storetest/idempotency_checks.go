@@ -72,7 +72,7 @@ func checkIdempotency(r *rig) {
 	first = again(odd, odd, 9)
 	sameAnswer(r, "an odd key again", again(odd, odd, 9), first)
 
-	// A write that applies nothing is remembered all the same: the store may be there the next time.
+	// A write that applies nothing still stores its answer, because the store may exist by the time of a retry.
 	missing := replication.Write{
 		Items: []replication.Item{length("later", 1)}, Idempotency: keyed("s", "missing", 1, time.Hour),
 	}
@@ -80,7 +80,7 @@ func checkIdempotency(r *rig) {
 	r.item(put(place("later", "Later")))
 	repeated, token := r.commit(missing)
 	sameAnswer(r, "a request that found nothing", repeated[0], results[0])
-	// One of the queue in each of 5 requests, the one put that made a difference, and "later".
+	// Expect one queue change for each of 5 requests, one for the put that changed something, and one for "later".
 	expect(r, "changes, which replays do not add to", len(r.feed(start, token, 100)), 5+1+1)
 }
 
@@ -116,7 +116,7 @@ func checkIdempotencyExpires(r *rig) {
 	if res := add("short", 2, time.Hour); res.Err != nil || res.Replayed {
 		r.Errorf("a key past its life got %+v, want it to be as new", res)
 	}
-	r.clock.advance(2 * time.Hour) // a replay did not lengthen the life
+	r.clock.advance(2 * time.Hour) // a replay did not extend the TTL
 	if err := r.Prune(r.ctx, time.Time{}, r.clock.now()); err != nil {
 		r.Fatalf("Prune: %v", err)
 	}

@@ -2,8 +2,8 @@ package storetest
 
 import "github.com/shortline/shortline/internal/mutants"
 
-// Mutants break what replication.Plan decides for every adapter. An adapter's test of Run has to notice, and is called
-// TestContract.
+// Mutants returns mutants of replication.Plan, which all adapters share. An adapter's test that calls Run must be named
+// TestContract, and must catch them.
 func Mutants() []mutants.Mutant {
 	in := func(file string) func(name, text, broken string, says map[string]string) mutants.Mutant {
 		return func(name, text, broken string, says map[string]string) mutants.Mutant {

@@ -26,14 +26,14 @@ func usual(id shortline.StoreID, text string, at time.Time) replication.Item {
 	return replication.Item{Usual: &shortline.UsualUpdate{ID: id, Usual: []byte(text), At: at}}
 }
 
-// slow is a store that does not say how long it needs for one person.
+// slow returns a store without a service time.
 func slow(id shortline.StoreID) *shortline.Store {
 	s := place(id, "Store "+string(id))
 	s.ServiceS = 0
 	return s
 }
 
-// replayed is what a node has that was there from the start, as it stands in the database: both in one.
+// replayed builds a replica from the feed alone, and checks that it equals the database.
 func (r *rig) replayed(start replication.Cursor, token replication.Token) *replica {
 	r.Helper()
 	m := newReplica()
@@ -42,7 +42,8 @@ func (r *rig) replayed(start replication.Cursor, token replication.Token) *repli
 	return m
 }
 
-// checkWithdrawn: of a line whose last report was taken back nothing is known, and nothing is learned from that.
+// checkWithdrawn checks that a line is unknown after its last report is withdrawn. A withdrawal does not affect the
+// learned pace.
 func checkWithdrawn(r *rig) {
 	start := r.here()
 	r.items(put(place("a", "A")), length("a", 5))
@@ -70,7 +71,8 @@ func checkWithdrawn(r *rig) {
 	r.replayed(start, token)
 }
 
-// checkWaits: a reported wait makes a length by the store's pace, and is told of that state of the queue alone.
+// checkWaits checks that a reported wait becomes a length by the store's pace. The wait is shown only for that rev of
+// the queue.
 func checkWaits(r *rig) {
 	start := r.here()
 	fast := place("fast", "Nobody is that fast")
@@ -90,7 +92,7 @@ func checkWaits(r *rig) {
 		expect(r, "length of the row", row.Queue.Length, c.length)
 		expect(r, "wait of the row", notesOf(&row).WaitS, c.wait)
 	}
-	// Of several in one transaction the last one counts.
+	// In one transaction, the last wait wins.
 	results, _ := r.commit(write(wait("a", 100)), write(wait("a", 200)))
 	expect(r, "wait in the first answer", results[0].Items[0].Queue.Notes.WaitS, 100)
 	row := r.mustRow("a")
@@ -122,7 +124,8 @@ func checkWaits(r *rig) {
 	}
 }
 
-// checkLinesFolded: what a line's reports make of it, and teach, is the same however they are folded into transactions, waits and withdrawals too.
+// checkLinesFolded checks that a line's state and learned pace do not depend on how reports are folded into
+// transactions. That includes waits and withdrawals.
 func checkLinesFolded(r *rig) {
 	r.items(put(slow("single")), put(slow("folded")))
 	rng := rand.New(rand.NewPCG(5, 1))
@@ -198,7 +201,8 @@ func checkLinesFolded(r *rig) {
 	}
 }
 
-// checkClosedUntil: a store that takes nobody for a time says so beside its queue; of two notes the later one counts, whatever the clocks say.
+// checkClosedUntil checks that a temporary closing is kept beside the queue. The later of two notes wins, whatever the
+// clocks say.
 func checkClosedUntil(r *rig) {
 	start := r.here()
 	r.items(put(place("a", "A")), put(place("b", "B")), length("b", 4))
@@ -240,7 +244,8 @@ func checkClosedUntil(r *rig) {
 	}
 }
 
-// checkClosedStoreReturns: the closing of a store ends with it, also for a node that hears of it again later.
+// checkClosedStoreReturns checks that deleting a store ends its closing, even for a node that replays the closing
+// later.
 func checkClosedStoreReturns(r *rig) {
 	start := r.here()
 	until := r.clock.now().Add(5 * time.Hour)
@@ -259,7 +264,7 @@ func checkClosedStoreReturns(r *rig) {
 		if n := notesOf(&row); !n.ClosedUntil.IsZero() || n.WaitS != 0 {
 			r.Errorf("a store that came back has the notes of the one before it: %+v", n)
 		}
-		late := newReplica() // it has the end before it hears how it came about
+		late := newReplica() // it loads the final state before the changes that led there
 		late.load(r.all(10))
 		late.apply(r.feed(cursor, token, 10))
 		expectRows(r, "snapshot and tail", late.rows(), r.all(10))
@@ -270,7 +275,7 @@ func checkClosedStoreReturns(r *rig) {
 	r.replayed(start, token) // tombstones have notes too
 }
 
-// checkUsual: what is usual at a store is kept where it is newer, and moves no rev.
+// checkUsual checks that only a newer value replaces what is usual at a store, and that no rev advances.
 func checkUsual(r *rig) {
 	start := r.here()
 	at := r.clock.now()
@@ -305,7 +310,8 @@ func checkUsual(r *rig) {
 	expect(r, "what is usual, at a node", string(m.notes["a"].Usual), "four")
 }
 
-// checkNotesStorm: notes and reports of the same stores at once lose nothing of each other, and a node that begins in between has all of it.
+// checkNotesStorm checks that concurrent notes and reports for the same stores do not overwrite each other. A node that
+// starts midway gets them all.
 func checkNotesStorm(r *rig) {
 	const stores, goroutines, commits = 5, 4, 40
 	start := r.here()

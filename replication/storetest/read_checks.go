@@ -13,7 +13,7 @@ import (
 )
 
 func checkSnapshot(r *rig) {
-	if split, ok := r.Store.(replication.Splitter); ok { // before anything is known of the stores, and it never is an error
+	if split, ok := r.Store.(replication.Splitter); ok { // Splits must work without any statistics
 		if ids, err := split.Splits(r.ctx, 4); err != nil || len(ids) > 3 || !slices.IsSorted(ids) {
 			r.Errorf("Splits = %q, %v", ids, err)
 		}
@@ -89,7 +89,7 @@ func checkRows(r *rig) {
 	}
 }
 
-// checkChanges: changes have the place, epoch and time of their commit.
+// checkChanges checks that changes have the position, epoch and time of their commit.
 func checkChanges(r *rig) {
 	start := r.here()
 	type commit struct {
@@ -114,7 +114,7 @@ func checkChanges(r *rig) {
 		}
 		sameMoment(r, "the time of a change", c.At, of.at)
 	}
-	// A cursor with id 0 is before everything of its transaction.
+	// A cursor with id 0 is before all changes of its transaction.
 	page := r.page(replication.Cursor{XID: commits[2].token.XID}, 100)
 	expect(r, "changes from the third commit on", len(page.Changes), 6)
 	for _, limit := range []int{1, 100} {
@@ -155,7 +155,7 @@ func samePlace(a, b shortline.Change) bool {
 	return a.XID == b.XID && a.ID == b.ID && a.Kind == b.Kind && a.Rev == b.Rev && a.Subject == b.Subject
 }
 
-// storm commits from several goroutines until every one of them has done its share, and returns the last token.
+// storm starts goroutines that commit. wait blocks until all have finished, and returns the last token.
 func (r *rig) storm(goroutines, commits, stores int, seed uint64) (wait func() replication.Token) {
 	var wg sync.WaitGroup
 	var mu sync.Mutex
@@ -198,7 +198,7 @@ func randomItem(rng *rand.Rand, stores, g, i int) replication.Item {
 	}
 }
 
-// checkConcurrentCommits: the feed misses nothing and repeats nothing while several goroutines commit, however it is paged.
+// checkConcurrentCommits checks that the feed misses and repeats nothing during concurrent commits, with any page size.
 func checkConcurrentCommits(r *rig) {
 	start := r.here()
 	wait := r.storm(4, 40, 12, 1)
@@ -233,7 +233,8 @@ func checkConcurrentCommits(r *rig) {
 	expectRows(r, "the feed replayed", replayed.rows(), r.all(100))
 }
 
-// checkRevs: the revs of each row in the feed are 1, 2, 3, …, each once; a delete takes one of the queue that it ends.
+// checkRevs checks that each row's revs in the feed are 1, 2, 3, …, each once. A delete also uses one rev of the queue
+// that it removes.
 func (r *rig) checkRevs(changes []shortline.Change) {
 	r.Helper()
 	type row struct {
@@ -272,7 +273,8 @@ func (r *rig) checkRevs(changes []shortline.Change) {
 	}
 }
 
-// checkSnapshotOverlap: changes from before a chunk was read come again in the tail, and must not bring back what has gone.
+// checkSnapshotOverlap checks that the tail does not bring back deleted rows when it repeats changes from before a
+// chunk was read.
 func checkSnapshotOverlap(r *rig) {
 	r.items(put(place("a", "A")), put(place("b", "B")), length("a", 1), length("b", 1))
 	_, token := r.commit(write(put(place("c", "C"))))
@@ -290,8 +292,8 @@ func checkSnapshotOverlap(r *rig) {
 	}
 }
 
-// checkSnapshotThenTail: a snapshot in chunks, taken while others write, and the changes after a cursor from before it
-// make the same as the database has in the end.
+// checkSnapshotThenTail takes a cursor, and then a snapshot in chunks while others write. The snapshot plus the changes
+// after the cursor must equal the database's final state.
 func checkSnapshotThenTail(r *rig) {
 	r.storm(2, 20, 40, 2)()
 	wait := r.storm(3, 60, 40, 3)
@@ -350,7 +352,7 @@ func checkPrune(r *rig) {
 	again, _ := r.commit(kept)
 	sameAnswer(r, "a key that lives on", again[0], first[0])
 
-	// With everything pruned, a node that starts at the head goes on.
+	// A node that starts at the head can follow even if everything is pruned.
 	head := r.settled(token)
 	r.clock.advance(100 * time.Hour)
 	if err := r.Prune(r.ctx, r.clock.now(), r.clock.now()); err != nil {
@@ -361,7 +363,7 @@ func checkPrune(r *rig) {
 	expect(r, "rev after Prune", r.mustRow("b").Queue.Rev, 2)
 }
 
-// checkPruneKeepsPromises: whoever reads while the feed is pruned gets everything, or is told.
+// checkPruneKeepsPromises checks that a reader gets either every change or ErrPruned while the feed is pruned.
 func checkPruneKeepsPromises(r *rig) {
 	r.items(put(place("a", "A")))
 	_, token := r.commit()

@@ -9,7 +9,7 @@ import (
 	"github.com/shortline/shortline/replication"
 )
 
-// replica is what a node keeps in memory: stores and queues, each brought forward by rev alone.
+// replica models a node's memory: stores and queues, of which the greatest rev wins.
 type replica struct {
 	stores map[shortline.StoreID]replicaStore
 	queues map[shortline.StoreID]replicaQueue
@@ -24,7 +24,7 @@ type replicaStore struct {
 
 type replicaQueue struct {
 	rev   uint64
-	queue *shortline.Queue // nil: gone with its store
+	queue *shortline.Queue // nil: deleted with its store
 }
 
 func newReplica() *replica {
@@ -120,7 +120,7 @@ func expectRows(r *rig, what string, got, want []replication.Row) {
 	}
 }
 
-// notesOf are the notes of a row that mean something: a wait belongs to one state of the queue.
+// notesOf returns the row's notes that still apply. A wait applies only to one rev of the queue.
 func notesOf(row *replication.Row) shortline.LineNotes {
 	var n shortline.LineNotes
 	if row.Notes != nil {

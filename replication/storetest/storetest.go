@@ -1,6 +1,6 @@
-// Package storetest holds an adapter to the contract of replication.Store, sentence by sentence. Every adapter runs the
-// same suite, so it takes nothing for granted that the contract does not say: transaction numbers grow, but by any step,
-// and the horizon may lag behind what was committed.
+// Package storetest tests an adapter against every sentence of the replication.Store contract. All adapters run the
+// same suite, so it assumes only what the contract says. Transaction numbers may grow by any step, and the horizon may
+// lag behind the commits.
 package storetest
 
 import (
@@ -17,12 +17,12 @@ import (
 
 // Harness is one database, empty at first, for one check.
 type Harness struct {
-	// Open opens the database, whose commits take their time from now. After Close it is called again, and then finds
-	// what was there. One store is open at a time.
+	// Open opens the database, with now as the clock for commits. It is called again after Close, and must then find
+	// the same data. Only one store is open at a time.
 	Open func(now func() time.Time) (replication.Store, error)
 }
 
-// A Maker makes a Harness of its own for each check; it ends with t.
+// A Maker makes a new Harness for each check. The Harness ends with t.
 type Maker func(t testing.TB) Harness
 
 // check is one part of the contract.
@@ -107,7 +107,7 @@ type rig struct {
 	open    bool
 }
 
-// patience bounds a check that would hang for ever; no check depends on how long anything takes.
+// patience is the timeout for a check that hangs. No check depends on speed.
 const patience = 2 * time.Minute
 
 func newRig(t testing.TB, h Harness) *rig {
@@ -195,13 +195,13 @@ func (r *rig) head() replication.Head {
 	return h
 }
 
-// here returns a cursor that everything begun so far is before.
+// here returns a cursor past all transactions so far.
 func (r *rig) here() replication.Cursor {
 	r.Helper()
 	return r.settled(replication.Token{XID: r.head().XMax - 1})
 }
 
-// settled returns a cursor that everything up to the token is before.
+// settled returns a cursor past everything that the token covers.
 func (r *rig) settled(token replication.Token) replication.Cursor {
 	r.Helper()
 	for r.ctx.Err() == nil {
@@ -231,7 +231,7 @@ func (r *rig) feed(after replication.Cursor, token replication.Token, limit int)
 	return nil
 }
 
-// page reads one page and checks what holds of every page.
+// page reads one page and checks its invariants.
 func (r *rig) page(after replication.Cursor, limit int) replication.Page {
 	r.Helper()
 	page, err := r.Changes(r.ctx, after, limit)
@@ -268,7 +268,7 @@ func (r *rig) checkShape(c shortline.Change) {
 		ok = ok && c.Rev > 0 && c.Store == nil && c.Key == nil
 	case shortline.QueueSet:
 		ok = ok && c.Store == nil && c.Queue != nil && c.Key == nil && c.Queue.Rev == c.Rev
-		if c.Rev == 0 { // nothing but notes
+		if c.Rev == 0 { // the change has only notes
 			ok = ok && c.Notes != nil && *c.Queue == shortline.Queue{}
 		}
 	case shortline.KeyPut:
@@ -349,7 +349,7 @@ func (r *rig) rollups(id shortline.StoreID, from, to time.Time) []replication.Ro
 	return rollups
 }
 
-// expect fails the test where got is not want.
+// expect fails the test if got differs from want.
 func expect[T comparable](r *rig, what string, got, want T) {
 	r.Helper()
 	if got != want {
@@ -378,7 +378,7 @@ func expectQueue(r *rig, what string, got, want *shortline.Queue) {
 	}
 }
 
-// Builders of what is written.
+// The functions below build writes and items.
 
 func place(id shortline.StoreID, name string) *shortline.Store {
 	s := &shortline.Store{ID: id, Name: name, Lat: 48.137, Lng: 11.575, ServiceS: 42.5}

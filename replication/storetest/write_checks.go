@@ -155,7 +155,8 @@ func checkLargeBatch(r *rig) {
 	}
 }
 
-// checkOneBatch: writes of one batch, and items of one write, see each other, and one that fails stops nobody.
+// checkOneBatch checks that the writes of a batch, and the items of a write, see each other. One that fails does not
+// stop the others.
 func checkOneBatch(r *rig) {
 	start := r.here()
 	a, b := place("a", "First"), place("a", "Second")
@@ -209,7 +210,7 @@ func checkQueues(r *rig) {
 		what   string
 		length *int
 		delta  *int
-		at     time.Duration // of the observation, from now; 0: not given
+		at     time.Duration // the observation time, relative to now; 0: not given
 	}{
 		{what: "a first delta below zero", delta: n(-3)},
 		{what: "a length", length: n(5)},
@@ -267,7 +268,8 @@ func checkQueues(r *rig) {
 	expect(r, "rev of the store, which queues do not change", r.mustRow("a").Rev, 1)
 }
 
-// checkFolding: the updates of a queue in one transaction make one change of one rev, and each has its result and its sample.
+// checkFolding checks that a queue's updates in one transaction make one change with one rev. Each keeps its own result
+// and sample.
 func checkFolding(r *rig) {
 	r.items(put(place("a", "A")), put(place("b", "B")), length("a", 1))
 	start := r.here()
@@ -291,7 +293,8 @@ func checkFolding(r *rig) {
 	}
 }
 
-// checkQueueTombstones: a delete takes the queue along, and the queue's rev goes on when the store comes back.
+// checkQueueTombstones checks that deleting a store deletes its queue. The queue's rev continues if the store comes
+// back.
 func checkQueueTombstones(r *rig) {
 	start := r.here()
 	r.items(put(place("a", "A")), length("a", 8), delta("a", 1))
@@ -404,8 +407,8 @@ func checkKeys(r *rig) {
 	at := r.clock.now().Add(time.Hour).Truncate(time.Second)
 	revoked.Name, revoked.RevokedAt, revoked.Stores, revoked.Hash = "revoked", &at, nil, [32]byte{66}
 	expectItem("a key revoked", revoked, replication.StatusUpdated, 2)
-	revoked.Hash = k.Hash // what is kept
-	back := k             // a change that was made of what the key was before
+	revoked.Hash = k.Hash // the stored hash does not change
+	back := k             // an edit based on the key's state before it was revoked
 	back.Name = "of yesterday"
 	expectItem("a revoked key put back", back, replication.StatusUpdated, 3)
 	back.RevokedAt = &at
