@@ -9,18 +9,19 @@ import (
 	"github.com/shortline/shortline/geo"
 )
 
-// Policy bounds of the state machine. They are constants because all voters have to judge alike.
+// Limits of the state machine. They are constants because all voters must decide alike.
 const (
-	// BetweenFailovers is for how long no automatic failover follows another that nobody acknowledged.
+	// BetweenFailovers is how long an unacknowledged automatic failover bars the next one.
 	BetweenFailovers = time.Hour
-	// AfterAbort is for how long none follows an operation that was called off.
+	// AfterAbort is how long an aborted operation bars automatic failover.
 	AfterAbort = time.Minute
-	// maxHolders bounds Lease.Holders: past it the one that has not renewed for longest is forgotten, and is waited for by time.
+	// maxHolders bounds Lease.Holders. Beyond it, the holder with the oldest renewal is dropped, and the controller
+	// waits for it by time alone.
 	maxHolders = 256
 )
 
-// Apply returns the state after a command, or the same state and which rule refuses it. It reads no clock and no
-// randomness: the same state and command give the same result on every voter.
+// Apply returns the state after a command. If a rule refuses the command, it returns the unchanged state and that rule.
+// It reads no clock and no randomness, so the same state and command give the same result on every voter.
 func Apply(s State, c Command) (State, *RefusedError) {
 	if c.changes() != 1 {
 		return s, refuse(RuleInvalid, "a command makes exactly one change, this one makes %d", c.changes())
@@ -37,11 +38,11 @@ func Apply(s State, c Command) (State, *RefusedError) {
 
 func (c Command) changes() int {
 	n := 0
-	for _, set := range []bool{c.Bootstrap != nil, c.Renew != nil, c.Surrender != nil, c.Intent != nil, c.Marks != nil,
-		c.Target != nil,
+	for _, set := range []bool{
+		c.Bootstrap != nil, c.Renew != nil, c.Surrender != nil, c.Intent != nil, c.Marks != nil, c.Target != nil,
 		c.Abort != nil, c.Reopen != nil, c.NewPrimary != nil, c.Finish != nil, c.Sync != nil, c.Region != nil,
-		c.Automation != nil,
-		c.Acknowledge != nil, c.Remark != nil, c.Restore != nil} {
+		c.Automation != nil, c.Acknowledge != nil, c.Remark != nil, c.Restore != nil,
+	} {
 		if set {
 			n++
 		}
@@ -221,13 +222,12 @@ func (s State) intent(c Command, in *Intent) (State, *RefusedError) {
 	slices.Sort(members)
 	s.Epoch = in.Epoch
 	s.Operation = &Operation{Kind: in.Kind, Epoch: in.Epoch, From: in.From, To: in.To, By: c.By, Why: c.Why,
-		Automatic: in.Automatic, AllowLoss: in.AllowLoss,
-		Overridden: c.Force, Evidence: in.Evidence, Begun: c.At, Members: members, Step: StepIntent,
-		Marks: []Mark{{Step: StepIntent, At: c.At, TookMS: in.WaitedMS}}}
+		Automatic: in.Automatic, AllowLoss: in.AllowLoss, Overridden: c.Force, Evidence: in.Evidence, Begun: c.At,
+		Members: members, Step: StepIntent, Marks: []Mark{{Step: StepIntent, At: c.At, TookMS: in.WaitedMS}}}
 	return s, nil
 }
 
-// members checks that an intent has an answer from everyone who may have confirmed a write.
+// members checks that the intent has an answer from every standby that may have confirmed a write.
 func (s State) members(in *Intent) *RefusedError {
 	if len(in.Members) == 0 {
 		return refuse(RuleMembersSilent, "no standby has answered")
@@ -255,7 +255,7 @@ func (s State) members(in *Intent) *RefusedError {
 	return nil
 }
 
-// MayAct tells why no failover may happen by itself at the moment, or nil.
+// MayAct returns the rule that bars an automatic failover now, or nil.
 func (s State) MayAct(now time.Time) *RefusedError {
 	last := s.LastAutomatic
 	switch {
@@ -270,7 +270,7 @@ func (s State) MayAct(now time.Time) *RefusedError {
 	return nil
 }
 
-// operation returns a copy of the one under way, if it is that of the epoch.
+// operation returns a copy of the running operation, if it belongs to the epoch.
 func (s State) operation(epoch uint64) (*Operation, *RefusedError) {
 	if s.Operation == nil || s.Operation.Epoch != epoch {
 		return nil, refuse(RuleNoOperation, "no operation of epoch %d is under way", epoch)
@@ -286,7 +286,7 @@ var stepOrder = []Step{StepIntent, StepLease, StepReadOnly, StepCatchUp, StepDet
 // Before tells whether s comes before t.
 func (s Step) Before(t Step) bool { return slices.Index(stepOrder, s) < slices.Index(stepOrder, t) }
 
-// maxMarks bounds Operation.Marks: one that is resumed again and again keeps its first ones.
+// maxMarks bounds Operation.Marks. An operation that is resumed many times keeps its first marks.
 const maxMarks = 60
 
 func (o *Operation) add(marks []Mark) {
@@ -356,8 +356,7 @@ func (s State) abort(c Command, a *Abort) (State, *RefusedError) {
 	}
 	s.Epoch++
 	s = s.note(Entry{At: c.At, Event: string(op.Kind) + "-aborted", By: c.By, Why: c.Why, Epoch: s.Epoch, From: op.From,
-		To: op.To, Automatic: op.Automatic,
-		Evidence: op.Evidence, Overridden: op.Overridden, Steps: op.Marks})
+		To: op.To, Automatic: op.Automatic, Evidence: op.Evidence, Overridden: op.Overridden, Steps: op.Marks})
 	op.Kind, op.Epoch, op.Target, op.Position, op.Names = Reinstate, s.Epoch, op.From, 0, s.Names
 	op.By, op.Why, op.Step = c.By, c.Why, StepTarget
 	s.Operation, s.AbortedAt = op, c.At
@@ -383,7 +382,7 @@ func (s State) reopen(c Command, r *Reopen) (State, *RefusedError) {
 	s = s.note(Entry{At: c.At, Event: "reopened", By: c.By, Why: c.Why, Epoch: s.Epoch, Region: lost, From: op.From,
 		Evidence: r.Evidence, Steps: op.Marks})
 	if op.Decided() && op.Kind != Reinstate {
-		// What it had when it was chosen must not be missing from who takes its place; what it wrote since counts for nothing.
+		// The next target must have all that this one had when it was chosen. What it wrote later does not count.
 		op.Floor = max(op.Floor, op.Position)
 		op.Abandoned = append(slices.Clone(op.Abandoned), lost)
 		s = s.withRegion(lost, func(region *RegionState) {
@@ -392,7 +391,7 @@ func (s State) reopen(c Command, r *Reopen) (State, *RefusedError) {
 	}
 	op.Kind, op.Epoch, op.To, op.Target, op.Position, op.Names = Failover, s.Epoch, r.To, "", 0, nil
 	op.AllowLoss = op.AllowLoss || r.AllowLoss
-	op.Automatic = op.Automatic && !r.AllowLoss // people have taken over
+	op.Automatic = op.Automatic && !r.AllowLoss // an operator has taken over
 	op.Overridden = append(slices.Clone(op.Overridden), c.Force...)
 	op.Step = StepIntent
 	s.Operation = op
@@ -410,14 +409,16 @@ func (s State) newPrimary(c Command, p *NewPrimary) (State, *RefusedError) {
 	case op.Target != p.Region:
 		return s, refuse(RuleTargetCommitted, "the target of epoch %d is %s, not %s", op.Epoch, op.Target, p.Region)
 	case s.PrimaryEpoch == op.Epoch:
-		return s, nil // said again by who did not hear the answer
+		return s, nil // a retry after a lost response
 	}
 	same := p.Region == s.Primary
 	fork := Fork{Epoch: p.Epoch, Region: p.Region, Fork: p.Fork, Timeline: p.Timeline, Same: same, At: c.At}
 	if op.Floor != 0 && !same {
-		fork.Fork = min(fork.Fork, op.Floor) // a reader may have followed what was given up from there on
+		fork.Fork = min(fork.Fork, op.Floor) // from there on, a reader may have followed the abandoned target
 	}
-	if op.Restored { // where the backup ends in the former histories nobody knows: every older token has to show its change row
+	// Nobody knows where the backup ends in the earlier histories. So an older token counts only if its change row
+	// exists.
+	if op.Restored {
 		fork.Fork, fork.Same = 1, false
 	}
 	s.Lineage = append(slices.Clone(s.Lineage[max(0, len(s.Lineage)+1-maxLineage):]), fork)
@@ -443,10 +444,10 @@ func (s State) newPrimary(c Command, p *NewPrimary) (State, *RefusedError) {
 	return s, nil
 }
 
-// confirmers makes those the sync set that the new primary was given before it was promoted.
+// confirmers sets the sync set to the standbys that the new primary was given before its promotion.
 func (s State) confirmers(c Command, op *Operation, same bool) State {
 	if same && op.Kind == Reinstate {
-		return s // the set is as it was
+		return s // the set is unchanged
 	}
 	s.Sync, s.Names = op.Names, op.Names
 	switch {
@@ -456,7 +457,8 @@ func (s State) confirmers(c Command, op *Operation, same bool) State {
 			Mode: Degraded, Why: "no standby follows " + string(s.Primary) + " yet", By: c.By, Since: c.At,
 		}
 	case s.Durability.Mode != Quorum:
-		// Whoever is asked in the next failover must have this epoch's first row, and with it all that the primary began with.
+		// The next failover demands this epoch's first row. A standby with that row has all that the primary began
+		// with.
 		s.Durability = Durability{Mode: Quorum, By: c.By, Since: c.At}
 	}
 	return s
@@ -473,8 +475,8 @@ func (s State) finish(c Command, f *Finish) (State, *RefusedError) {
 	op.add(f.Marks)
 	s.Operation = nil
 	return s.note(Entry{At: c.At, Event: string(op.Kind), By: op.By, Why: op.Why, Epoch: op.Epoch, From: op.From,
-		To: op.Target, Automatic: op.Automatic,
-		Evidence: op.Evidence, Overridden: op.Overridden, PauseMS: f.PauseMS, Steps: op.Marks}), nil
+		To: op.Target, Automatic: op.Automatic, Evidence: op.Evidence, Overridden: op.Overridden,
+		PauseMS: f.PauseMS, Steps: op.Marks}), nil
 }
 
 func (s State) region(c Command, ch *Change) (State, *RefusedError) {
@@ -520,7 +522,7 @@ func (s State) region(c Command, ch *Change) (State, *RefusedError) {
 		Overridden: c.Force}), nil
 }
 
-// mayDrain tells why a region has to stay on. What the others can carry is not known here.
+// mayDrain tells why a region must stay in service. It does not know the capacity of the others.
 func (s State) mayDrain(id ID) *RefusedError {
 	left := 0
 	for other, r := range s.Regions {
@@ -594,13 +596,13 @@ func (s State) restore(c Command, r *Restore) (State, *RefusedError) {
 	s.Attempt++
 	s.Generation++
 	s.Operation = &Operation{Kind: Reinstate, Epoch: s.Epoch, From: s.Primary, Target: primary, By: c.By, Why: c.Why,
-		Overridden: c.Force,
-		Restored:   r.Database, Begun: c.At, Step: StepTarget, Marks: []Mark{{Step: StepTarget, At: c.At}}}
+		Overridden: c.Force, Restored: r.Database, Begun: c.At, Step: StepTarget,
+		Marks: []Mark{{Step: StepTarget, At: c.At}}}
 	if r.Database {
 		for _, id := range without(s.Databases(), primary) {
 			s = s.withRegion(id, func(region *RegionState) {
-				region.Rebuild, region.Why, region.Since = true,
-					"the database of "+string(primary)+" was restored from a backup", c.At
+				region.Rebuild, region.Why, region.Since =
+					true, "the database of "+string(primary)+" was restored from a backup", c.At
 			})
 		}
 	}

@@ -21,7 +21,7 @@ func three(t *testing.T) State {
 	return must(t, s, Command{At: t0, Sync: &SyncChange{Move: Whole, Attempt: s.Attempt}})
 }
 
-// must applies commands that are not refused, and sees to it that the state before is not touched.
+// must applies commands that must succeed, and checks that the previous state is not modified.
 func must(t *testing.T, s State, commands ...Command) State {
 	t.Helper()
 	for _, c := range commands {
@@ -223,7 +223,7 @@ func TestFailoverToItsEnd(t *testing.T) {
 		last.To != "b" || !last.Automatic {
 		t.Errorf("%+v", last)
 	}
-	// The old primary may confirm only where nobody else does, and leads only once it is undrained.
+	// The old primary may confirm only if nobody else does. It can become primary only after an undrain.
 	refused(t, s, RuleHeld, Command{Sync: &SyncChange{Move: Grow, Region: "a", Attempt: s.Attempt}})
 	refused(t, s, RuleHeld,
 		Command{Intent: &Intent{Kind: Switchover, Epoch: 3, From: "b", To: "a", Members: []ID{"a", "c"}}})
@@ -341,7 +341,8 @@ func TestRestore(t *testing.T) {
 	refused(t, s, RuleUnknownRegion, Command{Restore: &Restore{Primary: "x"}})
 }
 
-// Nothing of a former epoch counts without its change row, and all others are copied, where the database was restored as well.
+// If the database was restored too, an earlier epoch's write counts only with its change row, and all standbys are
+// copied.
 func TestRestoreOfADatabase(t *testing.T) {
 	s := must(t, three(t), Command{At: t0, Restore: &Restore{Epoch: 9, Database: true}})
 	for _, id := range []ID{"b", "c"} {

@@ -5,11 +5,11 @@ import (
 	"time"
 )
 
-// Command is one change of the State, as it is agreed upon: who asks, when by the clock of who asks, why, and exactly one
-// of the changes. A State judges it by itself and the command alone.
+// Command is one agreed change of the State. It says who asks, when (by the asker's clock) and why, and holds exactly
+// one change. The result depends only on the State and the command.
 type Command struct {
 	At  time.Time `json:"at"`
-	By  string    `json:"by,omitempty"` // "operator" with a name, or the node that leads
+	By  string    `json:"by,omitempty"` // "operator" with a name, or the leader node
 	Why string    `json:"why,omitempty"`
 	// Force are the rules that an operator overrides.
 	Force []Rule `json:"force,omitempty"`
@@ -32,8 +32,8 @@ type Command struct {
 	Restore     *Restore     `json:"restore,omitempty"`
 }
 
-// Bootstrap sets a cluster up. It is accepted once; again with the same ClusterID it is refused as RuleBootstrapped, with
-// another as RuleCluster.
+// Bootstrap sets up a cluster. It is accepted once. A repeat is refused with RuleBootstrapped if it has the same
+// ClusterID, and otherwise with RuleCluster.
 type Bootstrap struct {
 	Cluster   string   `json:"cluster"`
 	ClusterID string   `json:"cluster_id"`
@@ -45,19 +45,20 @@ type Bootstrap struct {
 	Async     bool     `json:"async,omitempty"`
 }
 
-// Renew asks for the lease of an epoch for a node, which has noted the time before it asked.
+// Renew requests an epoch's lease for a node. The node notes the time before it asks.
 type Renew struct {
 	Region ID     `json:"region"`
 	Epoch  uint64 `json:"epoch"`
 	Node   string `json:"node"`
-	// TTLMS is how long it is to last, at most MaxLeaseTTL: whoever waits for its end must not go by his own flags.
+	// TTLMS is how long the lease lasts, at most MaxLeaseTTL. A controller that waits for its end must not rely on its
+	// own flags.
 	TTLMS int64 `json:"ttl_ms,omitempty"`
 }
 
 // MaxLeaseTTL bounds how long a lease lasts, and with that how long a failover waits.
 const MaxLeaseTTL = 30 * time.Second
 
-// Surrender gives a node's lease back: it acknowledges no write of that epoch after it asked.
+// Surrender gives back a node's lease. After this request the node acknowledges no write of that epoch.
 type Surrender struct {
 	Region ID     `json:"region"`
 	Epoch  uint64 `json:"epoch"`
@@ -72,10 +73,11 @@ type Intent struct {
 	To        ID            `json:"to,omitempty"`
 	Automatic bool          `json:"automatic,omitempty"`
 	AllowLoss bool          `json:"allow_data_loss,omitempty"`
-	// Members are the standbys that have answered just now and share the primary's history: the sync set, and who else.
+	// Members are the standbys that have just answered and share the primary's history: the sync set and possibly
+	// others.
 	Members  []ID     `json:"members"`
 	Evidence []string `json:"evidence,omitempty"`
-	// WaitedMS is for how long no write could be acknowledged before.
+	// WaitedMS is how long writes had already been paused.
 	WaitedMS float64 `json:"waited_ms,omitempty"`
 }
 
@@ -85,30 +87,30 @@ type Marks struct {
 	Marks []Mark `json:"marks"`
 }
 
-// Target commits who will be primary, with the position that it holds now that it is detached, and who confirms its writes.
+// Target commits the next primary, its position after detaching, and the standbys that will confirm its writes.
 type Target struct {
 	Epoch    uint64 `json:"epoch"`
 	Region   ID     `json:"region"`
 	Position LSN    `json:"position"`
 	Names    []ID   `json:"names"`
-	// Covers says that it is known to hold all that a target before it held, by its epoch rather than by its position.
+	// Covers means that the target has all that an earlier target had. Its epoch proves this, not its position.
 	Covers bool   `json:"covers,omitempty"`
 	Marks  []Mark `json:"marks,omitempty"`
 }
 
-// Abort calls an operation without a target off: the old primary goes on in a new epoch.
+// Abort calls off an operation that has no target. The old primary continues in a new epoch.
 type Abort struct {
 	Epoch uint64 `json:"epoch"` // of the operation
 }
 
-// Reopen gives a committed target up that is not primary yet: in a new epoch the members are asked again, and whoever
-// becomes the target then has to hold at least as much. What was given up has to be built anew. A switchover whose source
-// died on the way becomes a failover by it.
+// Reopen abandons a committed target that is not primary yet. The members are asked again in a new epoch, and the next
+// target must have at least as much WAL. The abandoned database must be rebuilt. Reopen also turns a switchover whose
+// source died into a failover.
 type Reopen struct {
 	Epoch     uint64 `json:"epoch"` // of the operation
 	AllowLoss bool   `json:"allow_data_loss,omitempty"`
-	// To is whom people want with AllowLoss, one of those that were asked. Voters of versions before pass over it, which changes nothing that a
-	// command is judged by.
+	// To is the member that the operator wants, with AllowLoss. Older voters ignore it, which does not affect whether
+	// any command is accepted.
 	To       ID       `json:"to,omitempty"`
 	Evidence []string `json:"evidence,omitempty"`
 }
@@ -127,7 +129,8 @@ type Finish struct {
 	Marks   []Mark  `json:"marks,omitempty"`
 }
 
-// SyncChange is one move of the sync set. Attempt is State.Attempt as the mover saw it; a move by who saw less is refused.
+// SyncChange is one move of the sync set. Attempt is State.Attempt as the proposer saw it. A move with a stale Attempt
+// is refused.
 type SyncChange struct {
 	Move     SyncMove `json:"move"`
 	Region   ID       `json:"region,omitempty"`
@@ -140,15 +143,15 @@ type SyncMove string
 
 // The moves.
 const (
-	// Grow adds a standby that streams. The names at the primary are set after it.
+	// Grow adds a streaming standby. The names at the primary are set afterwards.
 	Grow SyncMove = "grow"
-	// Narrow takes a standby out of the names, and Shrink out of the set, once the primary waits for the others only and each of
-	// those has all that was flushed then.
+	// Narrow removes a standby from the names. Shrink then removes it from the set. Before Shrink, the primary must
+	// wait only for the others, and each of them must have all that was flushed by then.
 	Narrow SyncMove = "narrow"
 	Shrink SyncMove = "shrink"
 	// Degrade empties the set, before the primary is told to wait for nobody.
 	Degrade SyncMove = "degrade"
-	// Whole says that the names are in force and that every member has all that was flushed then: no longer degraded.
+	// Whole ends the degraded mode. The names are in effect, and every member has all that was flushed by then.
 	Whole SyncMove = "whole"
 )
 
@@ -158,16 +161,16 @@ type Change struct {
 	To     Duty `json:"to,omitempty"`
 	// Rebuilt says that its database is a copy of the primary again.
 	Rebuilt bool `json:"rebuilt,omitempty"`
-	// Add brings a region in, drained.
+	// Add adds a region, which starts drained.
 	Add *Region `json:"add,omitempty"`
 }
 
-// Automation pauses what happens by itself, or lets it go on.
+// Automation pauses or resumes automatic failover.
 type Automation struct {
 	Paused bool `json:"paused"`
 }
 
-// Acknowledge says that people know of the last automatic failover; the next may come.
+// Acknowledge records that an operator knows of the last automatic failover. This allows the next one.
 type Acknowledge struct{}
 
 // Remark puts something into the history and changes nothing else.
@@ -177,15 +180,15 @@ type Remark struct {
 	Evidence []string `json:"evidence,omitempty"`
 }
 
-// Restore is applied to a backup of the state by `control restore`, never by a running control plane: it begins a new
-// epoch, greater than any that the databases may have seen, at the region that is said to be primary.
+// Restore begins a new epoch at the given primary region. The epoch is greater than any that the databases may have
+// seen. `control restore` applies it to a backup of the state. A running control plane never does.
 type Restore struct {
-	Primary ID     `json:"primary,omitempty"` // "": the one of the backup
-	Epoch   uint64 `json:"epoch,omitempty"`   // at least; 0: the one after the backup's
-	// Database says that the primary's database was restored from a backup as well. Then of what any former epoch wrote only that counts
-	// which is found in there.
+	Primary ID     `json:"primary,omitempty"` // "": the backup's primary
+	Epoch   uint64 `json:"epoch,omitempty"`   // a minimum; 0: the epoch after the backup's
+	// Database means that the primary's database was also restored from a backup. A write of an earlier epoch then
+	// counts only if that database has it.
 	Database bool `json:"database,omitempty"`
 }
 
-// MarshalBinary is the form in which a command is agreed upon.
+// MarshalBinary encodes the command for the raft log.
 func (c Command) MarshalBinary() ([]byte, error) { return json.Marshal(c) }

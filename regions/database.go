@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// Order is what makes a command to a database newer than another: commands of one deployment come from many controllers,
-// of which only the latest counts. An agent keeps the highest that it has seen on disk and refuses lower ones.
+// Order ranks the commands to a database. They come from many controllers, and only the latest controller counts. An
+// agent saves the highest Order that it has seen on disk, and refuses lower ones.
 type Order struct {
 	Epoch   uint64 `json:"epoch" doc:"The epoch of the command"`
 	Attempt uint32 `json:"attempt" doc:"Grows whenever older commands must stop counting"`
@@ -37,35 +37,37 @@ const (
 	RolePrimary  Role = "primary"
 	RoleStandby  Role = "standby"
 	RoleStarting Role = "starting" // it does not answer yet
-	RoleRejoin   Role = "rejoin"   // it is being rewound or copied anew
+	RoleRejoin   Role = "rejoin"   // it is being rewound or copied
 	RoleDown     Role = "down"
 )
 
-// DatabaseStatus is what an agent tells of its database. Positions may be compared only between servers whose Epoch and
-// Timeline are the same.
+// DatabaseStatus is an agent's report on its database. Positions compare only between servers with the same Epoch and
+// Timeline.
 type DatabaseStatus struct {
 	Region ID     `json:"region" doc:"The region's name"`
 	Order  Order  `json:"order" doc:"The highest command seen"`
 	Role   Role   `json:"role" doc:"primary, standby, starting, rejoin or down"`
 	System string `json:"system" doc:"PostgreSQL's system identifier; servers of one history share it"`
-	// Epoch is that of the control row, as far as it is replayed here.
+	// Epoch is the epoch in the control row, as replayed here.
 	Epoch    uint64 `json:"epoch" doc:"The newest epoch that it has replayed"`
 	Timeline uint32 `json:"timeline" doc:"PostgreSQL's timeline"`
-	// Position is, on a standby, the greater of what was received and what was replayed; on a primary the flushed position.
+	// Position is a primary's flushed position. On a standby it is the greater of the received and the replayed
+	// position.
 	Position LSN `json:"position" doc:"How far its log goes, in bytes"`
-	// Upstream is the region that it streams from, or is told to ("" if detached); Streaming says that it does.
+	// Upstream is the region that it is set to stream from, or "" if it is detached. Streaming means that it does
+	// stream.
 	Upstream  ID   `json:"upstream,omitempty" doc:"The region that it is told to follow"`
 	Streaming bool `json:"streaming,omitempty" doc:"It receives the log of that region"`
 	// Paused says that this standby replays nothing of what it receives.
 	Paused bool `json:"paused,omitempty" doc:"It replays nothing of what it receives"`
 	// ReadOnly says that a primary is fenced: new transactions cannot write.
 	ReadOnly bool `json:"read_only,omitempty" doc:"New transactions on this primary cannot write"`
-	// Fenced says that this primary was started and nobody has confirmed since that it still is the one: its new transactions cannot
-	// write, and no commit is acknowledged. SetSync and then ReadOnly(false) of its own epoch or a later one confirm it, or the
-	// agent's own look at the control state does.
+	// Fenced means that this primary has started and its role is not confirmed yet. New transactions cannot write, and
+	// no commit is acknowledged. SetSync followed by ReadOnly(false), in its epoch or a later one, confirms the role.
+	// The agent can also confirm it from the control state.
 	Fenced bool `json:"fenced,omitempty" doc:"It started as primary and is not confirmed yet"`
-	// Sync are the standbys of which any one has to confirm a commit on this primary, or would have to if this standby were promoted, as in
-	// force; empty: none.
+	// Sync lists the standbys of which any one must confirm a commit, as now in effect. On a standby it would apply
+	// after a promotion. If it is empty, commits wait for nobody.
 	Sync []ID `json:"sync,omitempty" doc:"The standbys of which one must confirm each commit"`
 	// Standbys are those that stream from this primary, with the position that each has flushed.
 	Standbys map[ID]LSN `json:"standbys,omitempty" doc:"The position that each standby has flushed, by region"`
@@ -86,56 +88,62 @@ type RejoinStatus struct {
 	Lost     int    `json:"lost_writes,omitempty" doc:"How many writes only this server had"`
 }
 
-// Promotion tells where a new epoch left the history of the one before.
+// Promotion tells where a new epoch left the previous history.
 type Promotion struct {
 	Epoch uint64 `json:"epoch"`
-	// Fork is where the history left; 0: the same server goes on, and nothing forked.
+	// Fork is that position. It is 0 if the same server continues and nothing forked.
 	Fork     LSN    `json:"fork"`
 	Timeline uint32 `json:"timeline"`
-	// Upstream is what others have to know to follow the new primary, in the answer of one that tells it; no state has it.
+	// Upstream is what standbys need to follow the new primary, if the database reports it. The state never stores it.
 	Upstream *Upstream `json:"upstream,omitempty"`
 }
 
-// What a database refuses, whoever drives it.
+// Errors of a Database, for every driver.
 var (
 	ErrOldOrder  = errors.New("a newer command was seen")
 	ErrWrongRole = errors.New("the database has another role")
 	ErrRejoining = errors.New("the database is being made a standby again")
-	// ErrNoCommand says that a database's agent is of a version that does not know a command.
+	// ErrNoCommand means that the agent's version does not know the command.
 	ErrNoCommand = errors.New("the agent does not know this command")
-	// ErrGone says that connections to a database's agent are refused or ended at once: its machine is there, and the agent is not.
+	// ErrGone means that connections to the agent are refused or closed at once. Its machine is up, but the agent is
+	// not.
 	ErrGone = errors.New("nobody listens there")
 )
 
-// Database is one region's database server as the controller commands it: an agent, or the operator's own commands. Every
-// command is idempotent, so that a controller that takes over may give it again, and is refused where a higher Order was
-// seen. Each returns once what it asks for is in force, with the status after it. Contexts must have deadlines.
+// Database is the controller's interface to one region's database server. An agent or the operator's own commands
+// implement it.
+//
+// Every command is idempotent, so the next controller may repeat it. A command is refused if a higher Order was seen.
+// It returns once it has taken effect, with the new status. Contexts must have deadlines.
 type Database interface {
 	Status(ctx context.Context) (DatabaseStatus, error)
-	// Detach stops a standby from receiving: its position does not move any more once this returns.
+	// Detach stops a standby from receiving WAL. Its position is final when Detach returns.
 	Detach(ctx context.Context, o Order) (DatabaseStatus, error)
-	// ReadOnly fences a living primary for a switchover (on), or lifts the fence: no transaction begins to write, and those
-	// that had begun are ended before it returns. It is not a barrier for what does not ask; the lease and Detach are.
+	// ReadOnly fences a live primary for a switchover (on), or lifts the fence. No transaction begins to write, and
+	// those that had begun are ended before it returns. It does not stop a session that overrides the setting. The
+	// lease and Detach do.
 	ReadOnly(ctx context.Context, o Order, on bool) (DatabaseStatus, error)
-	// SetSync names the standbys of which any one has to confirm each commit, and waits until that is in force. None: commits
-	// wait for nobody. It may be given to a standby that is about to be promoted.
+	// SetSync names the standbys of which any one must confirm each commit, and waits until that is in effect. With no
+	// names, commits wait for nobody. It also works on a standby that is about to be promoted.
 	SetSync(ctx context.Context, o Order, sync []ID) (DatabaseStatus, error)
-	// Promote makes a detached standby the primary of an epoch, and writes the epoch into its control row without waiting for
-	// standbys: they follow later, as may the commits that do wait. A server that is a primary already gets the epoch and may write
-	// again; its Promotion has the fork of its last epoch, or 0.
+	// Promote makes a detached standby the primary of an epoch. It writes the epoch into the control row without
+	// waiting for standbys. They follow later, and so may the commits that do wait. A server that is already a primary
+	// gets the epoch and may write again. Its Promotion has the fork of its last epoch, or 0.
 	Promote(ctx context.Context, o Order, epoch uint64) (Promotion, error)
-	// Follow makes the server a standby of another region's primary of epoch o.Epoch, whatever that takes: nothing but a new
-	// upstream, or a rewind, or a base backup, after what only it had was exported. fork is where the primary's epoch left the
-	// history before; 0 says that this server's own history was abandoned and that only a base backup will do. It returns when it
-	// has begun; Status tells when it streams.
+	// Follow makes the server a standby of the primary of epoch o.Epoch, in another region. It changes the upstream,
+	// rewinds or takes a base backup, as needed. It first exports the writes that only this server has.
+	//
+	// fork is where the primary's epoch left the previous history. 0 means that this server's history was abandoned and
+	// needs a base backup. Follow returns when the work has begun. Status tells when the server streams.
 	Follow(ctx context.Context, o Order, primary ID, fork LSN) (DatabaseStatus, error)
-	// Checkpoint makes a new primary ready to be rewound from.
+	// Checkpoint prepares a new primary as the source of a rewind.
 	Checkpoint(ctx context.Context, o Order) error
 }
 
-// Rebuilder is a Database that can be copied anew though nothing is wrong with it as far as its agent sees.
+// Rebuilder is a Database that can be copied afresh, even if its agent sees nothing wrong.
 type Rebuilder interface {
-	// Rebuild replaces a standby by a new copy of the primary of epoch o.Epoch, after what only it had was exported. It returns
-	// when that has begun; Status tells how far it is. With ErrNoCommand nothing was done.
+	// Rebuild replaces a standby with a new copy of the primary of epoch o.Epoch. It first exports the writes that only
+	// this server has. It returns when the work has begun, and Status tells the progress. ErrNoCommand means that
+	// nothing was done.
 	Rebuild(ctx context.Context, o Order, primary ID) (DatabaseStatus, error)
 }

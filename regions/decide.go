@@ -6,14 +6,14 @@ import (
 	"time"
 )
 
-// Doing is what a controller is to do next.
+// Doing is the kind of a controller's next action.
 type Doing string
 
-// What there is to do. Those after Resume keep the sync set and the standbys in order.
+// The kinds of action. Those from SetNames on maintain the sync set and the standbys.
 const (
 	Nothing  Doing = ""
 	Begin    Doing = "begin"    // commit Intent
-	Resume   Doing = "resume"   // go on with the operation under way
+	Resume   Doing = "resume"   // continue the running operation
 	CallOff  Doing = "call-off" // Abort
 	Reopened Doing = "reopen"   // Reopen
 
@@ -25,12 +25,12 @@ const (
 	DoWhole    Doing = "whole"      // once each member has all that was flushed
 	DoFollow   Doing = "follow"     // make Region a standby of the primary
 	DoRebuilt  Doing = "rebuilt"    // note that its copy is done
-	DoDrained  Doing = "drained"    // its clients had the time to leave
+	DoDrained  Doing = "drained"    // its clients have had time to leave
 	DoWritable Doing = "lift-fence" // the primary was left read-only
-	DoLineUp   Doing = "line-up"    // have Region follow Behind while it is seen whether the primary comes back
+	DoLineUp   Doing = "line-up"    // make Region follow Behind while the primary may still return
 )
 
-// Action is one thing to do, and why. Where a failover is wanted and barred, Blocked says by what.
+// Action is one thing to do, with its reason. If a failover is needed but barred, Blocked lists the rules.
 type Action struct {
 	Do       Doing
 	Region   ID
@@ -39,12 +39,12 @@ type Action struct {
 	Evidence []string
 	Intent   *Intent
 	Blocked  []*RefusedError
-	// Else is what comes next where this has to wait, in order: no region holds up the others.
+	// Else lists the actions to try, in order, if this one must wait. So no region delays the others.
 	Else []Action
 }
 
-// Decide says what a controller is to do next. It is pure: the same situation and time give the same action. now is the
-// time of day, for what the state dates.
+// Decide returns a controller's next action. It is pure: the same situation and time give the same action. now is the
+// wall-clock time, to compare with the times in the state.
 func Decide(s Situation, p Policy, now time.Time) Action {
 	p = p.WithDefaults()
 	switch {
@@ -63,12 +63,15 @@ func Decide(s Situation, p Policy, now time.Time) Action {
 	return s.lining(p)
 }
 
-// lining has a standby line up behind the one that would take the place of a silent primary: the connection is there then, for which every write
-// would wait. It does so once no write can be acknowledged, because nobody streams from the primary or its lease has run out; standbys of one that is cut off
-// take 3 s to notice. Should the primary answer again, the standby is called back, and the other one confirms writes meanwhile.
+// lining lines up a standby behind the likely successor of a silent primary. Every write would otherwise wait for that
+// connection after the promotion.
+//
+// It acts once no write can be acknowledged: nobody streams from the primary, or its lease has expired. (Standbys take
+// 3 s to notice that a primary is cut off.) If the primary answers again, the standby is called back. The successor
+// confirms writes meanwhile.
 func (s Situation) lining(p Policy) Action {
 	best, ok := s.best()
-	if head, _ := s.LinedUp(s.answered()); head != "" { // the other way round they would wait for each other
+	if head, _ := s.LinedUp(s.answered()); head != "" { // keep the head, or they would wait for each other
 		best = head
 	}
 	primary := s.Sights[s.State.Primary]
@@ -90,7 +93,7 @@ func (s Situation) lining(p Policy) Action {
 	return next
 }
 
-// failover begins one if nothing bars it.
+// failover begins a failover if no rule bars it.
 func (s Situation) failover(p Policy, suspicion []string, now time.Time) Action {
 	ask := Ask{Kind: Failover, Automatic: true}
 	blocked := s.Blockers(ask, p)
@@ -107,7 +110,7 @@ func (s Situation) failover(p Policy, suspicion []string, now time.Time) Action 
 	return Action{Do: Begin, Why: suspicion[0], Evidence: in.Evidence, Intent: in}
 }
 
-// underWay goes on with an operation, unless it is stuck where that can be mended.
+// underWay continues the operation, unless it is stuck and there is a way out.
 func (s Situation) underWay(p Policy) Action {
 	op := s.State.Operation
 	if s.State.PrimaryEpoch == op.Epoch {
@@ -119,7 +122,7 @@ func (s Situation) underWay(p Policy) Action {
 	target := s.Sights[op.Target]
 	patience := p.Retarget
 	if op.From != op.Target && s.sourceWorks(op) {
-		patience = min(patience, p.Rollback) // there is somebody to go back to
+		patience = min(patience, p.Rollback) // the old primary can take over again
 	}
 	if target.Silent < patience && target.Failing < patience || s.InHand < patience {
 		return Action{Do: Resume, Why: "the target is " + string(op.Target)}
@@ -145,7 +148,7 @@ func (s Situation) underWay(p Policy) Action {
 	}
 }
 
-// undecided looks at an operation that has no target yet, and could be called off.
+// undecided handles an operation that has no target yet and can still be called off.
 func (s Situation) undecided(op *Operation, p Policy) Action {
 	stuck := s.InHand >= p.Patience(op.Kind)
 	switch {
@@ -161,7 +164,7 @@ func (s Situation) undecided(op *Operation, p Policy) Action {
 	return Action{Do: Resume, Why: "it waits for the members, or for " + string(op.From)}
 }
 
-// sourceWorks tells whether the old primary could go on as if nothing had been begun.
+// sourceWorks tells whether the old primary could continue as if the operation had never begun.
 func (s Situation) sourceWorks(op *Operation) bool {
 	from := s.Sights[op.From]
 	return from.Answers() && from.Status.Role == RolePrimary && s.remembers() == ""
@@ -171,9 +174,9 @@ func (s Situation) allReady(ids []ID) bool {
 	return !slices.ContainsFunc(ids, func(id ID) bool { return s.Sights[id].Silent > 0 || s.Sights[id].Failing > 0 })
 }
 
-// replaceable tells whether somebody is there who can take the place of a committed target that is silent.
+// replaceable tells whether another region can replace a committed target that is silent.
 func (s Situation) replaceable(op *Operation) bool {
-	if op.Kind == Reinstate { // as in a first failover: all have to be asked
+	if op.Kind == Reinstate { // as in a first failover, all members must answer
 		return len(s.State.Sync) > 0 && s.allReady(s.State.Sync)
 	}
 	if s.sourceWorks(op) {
@@ -194,8 +197,8 @@ func (s Situation) holds(op *Operation, id ID) bool {
 		st.Epoch > s.State.PrimaryEpoch && st.Epoch <= op.Epoch)
 }
 
-// ChooseTarget picks the target of the operation under way from the answers of its members once they are detached. Who is
-// not in positions has not answered.
+// ChooseTarget picks the running operation's target from the answers of its detached members. A member that is missing
+// from positions has not answered.
 func ChooseTarget(s State, positions map[ID]DatabaseStatus) (*Target, *RefusedError) {
 	op := s.Operation
 	var candidates []ID
@@ -225,11 +228,11 @@ func ChooseTarget(s State, positions map[ID]DatabaseStatus) (*Target, *RefusedEr
 	if op.Kind == Switchover {
 		candidates = slices.DeleteFunc(candidates, func(id ID) bool { return id != op.To })
 	}
-	// Whoever followed a target that was given up has all of it and more; among the others positions compare.
+	// A standby that followed an abandoned target has all of its WAL and more. The others compare by position.
 	slices.SortStableFunc(candidates, func(a, b ID) int {
 		pa, pb := positions[a], positions[b]
 		switch {
-		case op.AllowLoss && (a == op.To) != (b == op.To): // it has got what it could
+		case op.AllowLoss && (a == op.To) != (b == op.To): // it has caught up as far as it could
 			return boolFirst(a == op.To)
 		case covers(a) != covers(b):
 			return boolFirst(covers(a))
@@ -255,7 +258,8 @@ func ChooseTarget(s State, positions map[ID]DatabaseStatus) (*Target, *RefusedEr
 	return t, nil
 }
 
-// linedUp tells whether a standby follows another one that is detached: it confirms nothing to the old primary and has no more than that one.
+// linedUp tells whether a standby follows a detached standby. It then confirms nothing to the old primary and has no
+// more WAL than its upstream.
 func linedUp(st DatabaseStatus, positions map[ID]DatabaseStatus) bool {
 	up, ok := positions[st.Upstream]
 	return ok && st.Role == RoleStandby && up.Role == RoleStandby && !up.Streaming && st.Epoch == up.Epoch &&
@@ -269,7 +273,7 @@ func boolFirst(first bool) int {
 	return 1
 }
 
-// Confirmers are those that would confirm the writes of a target of the operation under way.
+// Confirmers returns the standbys that would confirm writes if the running operation chose this target.
 func Confirmers(s State, target ID) []ID {
 	if s.Operation == nil || s.Durability.Mode == Async {
 		return nil
@@ -277,7 +281,8 @@ func Confirmers(s State, target ID) []ID {
 	return s.confirmersOf(s.Operation, target)
 }
 
-// confirmersOf are those that will confirm the writes of a new primary: who did before and can follow it.
+// confirmersOf returns the standbys that will confirm a new primary's writes: those that confirmed before and can
+// follow it.
 func (s State) confirmersOf(op *Operation, target ID) []ID {
 	var names, held []ID
 	for _, id := range op.Members {
@@ -296,8 +301,8 @@ func (s State) confirmersOf(op *Operation, target ID) []ID {
 	return names
 }
 
-// keep holds the sync set and the standbys in order while the primary works. One move at a time, the most urgent first; one that has to wait
-// for a region leaves the turn to the next.
+// keep maintains the sync set and the standbys while the primary works. It makes one move at a time, the most urgent
+// first. A move that must wait for a region yields to the next.
 func (s Situation) keep(p Policy, now time.Time) Action {
 	primary := s.Sights[s.State.Primary].Status
 	unmatched := func(id ID) bool { return s.Sights[id].Unmatched }
@@ -337,7 +342,7 @@ func (s Situation) keep(p Policy, now time.Time) Action {
 	return first
 }
 
-// shrinking finishes what was narrowed.
+// shrinking completes the removal that Narrow began.
 func (s Situation) shrinking(p Policy, primary DatabaseStatus) []Action {
 	for _, id := range s.State.Sync {
 		switch {
@@ -361,16 +366,16 @@ func (s Situation) stream(ids []ID) bool {
 // leaving tells whether a member has to leave the sync set.
 func (s Situation) leaving(id ID, p Policy) bool {
 	r := s.State.Regions[id]
-	// One that came back from a failure gives its place to another that could become primary.
+	// A held region gives its place to a region that could become primary.
 	relieved := r.Held && slices.ContainsFunc(s.State.Names, func(other ID) bool {
 		return other != id && !s.State.Regions[other].Held
 	})
 	return r.Duty != Active || r.Rebuild || s.Sights[id].Rebuild || relieved || s.Sights[id].Away >= p.Away
 }
 
-// losing takes a member out that is away, drained or of another history.
+// losing removes a member that is away, is drained or has another history.
 func (s Situation) losing(p Policy, _ DatabaseStatus) []Action {
-	members := s.State.Names // who is not in them any more is leaving already
+	members := s.State.Names // a member that is not named is already leaving
 	if s.State.Durability.Mode == Async {
 		members = s.State.Sync
 	}
@@ -407,16 +412,16 @@ func (s Situation) losing(p Policy, _ DatabaseStatus) []Action {
 	return nil
 }
 
-// asked tells whether people have taken a region out that has not left the sync set yet: without it and the others nobody confirms writes, as they
-// were told.
+// asked tells whether an operator has drained a region that is still leaving the sync set. The operator was told that
+// nobody confirms writes without it and the other members.
 func (s Situation) asked() bool {
 	return slices.ContainsFunc(s.State.Sync, func(id ID) bool {
 		return !slices.Contains(s.State.Names, id) && s.State.Regions[id].Duty != Active
 	})
 }
 
-// relief is a region that could confirm writes if the sync set were empty, and came back from a failure; "" for none. It confirms them only where
-// nobody else does: the last member that is away gives way to it.
+// relief returns a held region that could confirm writes if the sync set were empty, or "". A held region confirms only
+// if nobody else does. So it replaces a last member that is away.
 func (s Situation) relief(p Policy) ID {
 	for _, id := range s.State.Databases() {
 		if s.State.Regions[id].Held && !slices.Contains(s.State.Sync, id) && s.able(id, p) &&
@@ -427,14 +432,14 @@ func (s Situation) relief(p Policy) ID {
 	return ""
 }
 
-// able tells whether a standby could confirm writes, if it goes on to stream.
+// able tells whether a standby could confirm writes if it keeps streaming.
 func (s Situation) able(id ID, p Policy) bool {
 	sight, r := s.Sights[id], s.State.Regions[id]
 	return id != s.State.Primary && r.Duty == Active && !r.Rebuild && !sight.Rebuild && sight.Answers() &&
 		sight.Steady > 0 && s.inLineage(id) == nil && s.lag(id) <= p.MaxLag
 }
 
-// degradeAfter is after how long the last member leaves; negative: never.
+// degradeAfter returns how long the last member may be away before it leaves. A negative value means forever.
 func (s Situation) degradeAfter(p Policy) time.Duration {
 	switch {
 	case p.DegradeAfter != 0:
@@ -445,13 +450,13 @@ func (s Situation) degradeAfter(p Policy) time.Duration {
 	return -1
 }
 
-// naming brings what the primary waits for in line with what is agreed upon, and ends a degraded time.
+// naming makes the primary wait for the agreed names, and ends the degraded mode.
 func (s Situation) naming(p Policy, primary DatabaseStatus) []Action {
 	if !slices.Equal(primary.Sync, s.State.Names) {
 		able := func(id ID) bool { return s.able(id, p) }
 		if len(s.State.Names) == 0 && s.State.Durability.Mode == Degraded &&
 			slices.ContainsFunc(s.State.Databases(), able) {
-			return nil // in a moment there is somebody to wait for: until then no write goes without
+			return nil // a standby will join soon, so let no write pass unconfirmed until then
 		}
 		return []Action{
 			{Do: SetNames, Why: fmt.Sprintf("the primary waits for %v, agreed is %v", primary.Sync, s.State.Names)},
@@ -464,7 +469,7 @@ func (s Situation) naming(p Policy, primary DatabaseStatus) []Action {
 	return []Action{{Do: DoWhole, Why: "every write is confirmed by a standby again"}}
 }
 
-// following makes standbys of those that are none of this primary's.
+// following attaches the databases that are not standbys of this primary.
 func (s Situation) following(_ Policy, primary DatabaseStatus) (moves []Action) {
 	for _, id := range s.State.Databases() {
 		sight, r := s.Sights[id], s.State.Regions[id]
@@ -476,11 +481,12 @@ func (s Situation) following(_ Policy, primary DatabaseStatus) (moves []Action) 
 		attached := st.Role == RoleStandby && st.Upstream == s.State.Primary && (streams || st.Streaming)
 		switch {
 		case st.Role == RoleStarting,
-			st.Role == RoleRejoin && (st.Order.Epoch == 0 || st.Order.Epoch >= s.State.PrimaryEpoch): // it is at it
+			st.Role == RoleRejoin && (st.Order.Epoch == 0 || st.Order.Epoch >= s.State.PrimaryEpoch): // in progress
 		case r.Rebuild && attached && st.Epoch == s.State.PrimaryEpoch:
 			moves = append(moves, Action{Do: DoRebuilt, Region: id, Why: "it is a copy of the primary"})
 		case r.Rebuild && attached:
-			// A restored snapshot keeps its timeline, so standbys of the lost history stream from it. They replay nothing.
+			// A restored snapshot keeps its timeline, so standbys of the lost history stream from it. They replay
+			// nothing.
 			moves = append(moves, Action{Do: DoFollow, Region: id, Why: "it streams, but its history was abandoned"})
 		case !attached && sight.Away >= time.Second:
 			moves = append(moves, Action{Do: DoFollow, Region: id,
@@ -491,12 +497,12 @@ func (s Situation) following(_ Policy, primary DatabaseStatus) (moves []Action) 
 	return moves
 }
 
-// growing takes a standby in that streams steadily and is near the end of the log.
+// growing adds a standby that streams steadily and has nearly caught up.
 func (s Situation) growing(p Policy, _ DatabaseStatus) []Action {
 	for _, id := range s.State.Databases() {
 		steady := s.Sights[id].Steady
-		if slices.Contains(s.State.Sync, id) || steady < p.Steady || !s.able(id, p) || s.State.Regions[id].Held &&
-			len(s.State.Sync) > 0 {
+		if slices.Contains(s.State.Sync, id) || steady < p.Steady || !s.able(id, p) ||
+			s.State.Regions[id].Held && len(s.State.Sync) > 0 {
 			continue
 		}
 		return []Action{

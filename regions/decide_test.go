@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// calm is a cluster of a (primary), b and c in which nothing is the matter.
+// calm is a healthy cluster of a (primary), b and c.
 func calm(t *testing.T) Situation {
 	t.Helper()
 	s := Situation{State: three(t), Term: 3, Led: time.Hour, Renewed: 300 * time.Millisecond, Sights: map[ID]Sight{
@@ -35,7 +35,7 @@ func (s *Situation) see(id ID, change func(*Sight)) {
 	s.Sights[id] = sight
 }
 
-// dead makes everything of the primary's region silent.
+// dead silences the primary's whole region.
 func (s *Situation) dead() {
 	s.Renewed = 3 * time.Second
 	s.see("a", func(a *Sight) { a.Silent, a.Failing, a.Err = 3*time.Second, 3*time.Second, "connection refused" })
@@ -44,7 +44,7 @@ func (s *Situation) dead() {
 	}
 }
 
-// vanish is dead for a while whose processes have ended on a machine that goes on.
+// vanish is like dead, but the processes ended a while ago and their machine is still up.
 func (s *Situation) vanish(since time.Duration) {
 	s.dead()
 	s.Renewed = since
@@ -408,7 +408,7 @@ func TestDecide(t *testing.T) {
 	}
 }
 
-// two takes c away, so that b is the only standby there is.
+// two removes c, so that b is the only standby.
 func two(t *testing.T, s *Situation) {
 	s.move(t, Narrow, "c")
 	s.move(t, Shrink, "c")
@@ -417,7 +417,7 @@ func two(t *testing.T, s *Situation) {
 	s.see("a", func(a *Sight) { a.Status.Sync, a.Status.Standbys = []ID{"b"}, map[ID]LSN{"b": 1000} })
 }
 
-// One standby that answers and does not stream must not keep a move about another from being made.
+// A standby that answers but does not stream must not block a move for another standby.
 func TestDecideForEachRegion(t *testing.T) {
 	away := func(s *Situation, id ID, since time.Duration) {
 		s.see(id, func(b *Sight) { b.Steady, b.Away, b.Status.Streaming, b.Status.Upstream = 0, since, false, "" })
@@ -646,7 +646,7 @@ func TestWatch(t *testing.T) {
 	}
 }
 
-// A standby that has more than a fenced primary is told from one that was read a moment later.
+// Watch distinguishes a standby that is ahead of a fenced primary from one that was only polled a moment later.
 func TestWatchComparesPositions(t *testing.T) {
 	var w Watch
 	s := three(t)

@@ -31,7 +31,7 @@ type Verb struct {
 	Reason        string   `json:"reason,omitempty"`
 	DryRun        bool     `json:"dry_run,omitempty"`
 	Force         []Rule   `json:"force,omitempty"`
-	Confirm       string   `json:"confirm,omitempty"` // the region's name, for what is forced
+	Confirm       string   `json:"confirm,omitempty"` // the region's name, required for a forced verb
 	AllowDataLoss bool     `json:"allow_data_loss,omitempty"`
 }
 
@@ -43,13 +43,13 @@ func (v Verb) Names() ID {
 	return v.Region
 }
 
-// Outcome is what became of a Verb, or what would.
+// Outcome is the result of a Verb, or of its dry run.
 type Outcome struct {
 	Verb     VerbName `json:"verb" doc:"What was asked for"`
 	Region   ID       `json:"region,omitempty" doc:"The region that it is about"`
 	DryRun   bool     `json:"dry_run" doc:"It was a dry run, and nothing changed"`
 	Accepted bool     `json:"accepted" doc:"It is done or under way; with dry_run, it would be"`
-	// Epoch is that of the operation that was begun; its end is in the history.
+	// Epoch identifies the operation that began. The history will record its end.
 	Epoch    uint64          `json:"epoch,omitempty" doc:"The epoch of the operation that began"`
 	Blockers []*RefusedError `json:"blockers" doc:"The rules that refuse it"`
 	// Overridden are the rules that it breaks by force.
@@ -64,7 +64,8 @@ type Plan struct {
 	WritesAtRisk int64    `json:"writes_at_risk" doc:"About how many writes those are"`
 	BehindBytes  int64    `json:"behind_bytes" doc:"Bytes of log that the target is behind"`
 	Steps        []string `json:"steps" doc:"What happens, in order"`
-	// CapacityUsed is the part of the capacity that is left which would be in use afterwards; nil: not known, or none is taken away.
+	// CapacityUsed is the share of the remaining capacity that would be in use afterwards. It is nil if that is
+	// unknown, or if the verb removes no capacity.
 	CapacityUsed *float64   `json:"capacity_used,omitempty" doc:"Share of the remaining capacity in use afterwards"`
 	Durability   Durability `json:"durability_after" doc:"How safe writes are afterwards"`
 }
@@ -130,12 +131,13 @@ type Check struct {
 
 // Room is how a region's load fits into the others. The zero value says that it is not known.
 type Room struct {
-	Bears, Room float64 // requests a second; Room is what the others could take besides their own
-	Used        float64 // the part of the others' capacity that would be in use with it; 0 where there are none
+	Bears, Room float64 // requests a second: the region's load, and the others' spare capacity
+	Used        float64 // the share of the others' capacity in use with this load; 0 if there are no others
 	Known       bool
 }
 
-// Leaves is the region whose clients the others have to bear once a verb is done, "" for none. The source of a switchover stays in service.
+// Leaves returns the region whose clients the others must serve after the verb, or "". The source of a switchover stays
+// in service.
 func (s Situation) Leaves(v Verb) ID {
 	switch v.Verb {
 	case VerbDrain:
@@ -146,7 +148,7 @@ func (s Situation) Leaves(v Verb) ID {
 	return ""
 }
 
-// VerbBlockers are all the rules that a verb would break now, those that are overridden left out.
+// VerbBlockers returns all rules that a verb would break now, except those that it overrides.
 func (s Situation) VerbBlockers(v Verb, p Policy, room Room) []*RefusedError {
 	var all []*RefusedError
 	for _, rule := range v.Force {
@@ -162,13 +164,12 @@ func (s Situation) VerbBlockers(v Verb, p Policy, room Room) []*RefusedError {
 		}
 		all = append(all, s.Blockers(v.ask(), p)...)
 		if op := s.State.Operation; op != nil && v.AllowDataLoss && s.State.PrimaryEpoch != op.Epoch {
-			// Somebody may have to break a failover loose that waits for what will never come.
+			// An operator may have to unblock a failover that would wait forever.
 			all = slices.DeleteFunc(all, func(e *RefusedError) bool { return e.Rule == RuleOperation })
 			if len(all) == 0 && !slices.Contains(op.Members, v.To) {
-				all = append(all,
-					refuse(RuleOperation,
-						"a %s from %s is under way, and %s is not one of those that it can end with: %v",
-						op.Kind, op.From, v.To, op.Members))
+				all = append(all, refuse(RuleOperation,
+					"a %s from %s is under way, and %s is not one of those that it can end with: %v",
+					op.Kind, op.From, v.To, op.Members))
 			}
 		}
 	case VerbDrain:
@@ -230,7 +231,7 @@ func (s Situation) drainBlockers(v Verb, room Room) []*RefusedError {
 	return all
 }
 
-// rebuildBlocker tells why a region's database cannot be copied anew now.
+// rebuildBlocker tells why a region's database cannot be rebuilt now.
 func (s Situation) rebuildBlocker(id ID) *RefusedError {
 	r, ok := s.State.Regions[id]
 	primary, sight := s.Sights[s.State.Primary], s.Sights[id]
@@ -293,8 +294,8 @@ func (s Situation) Plan(v Verb, p Policy, room Room) Plan {
 			"all standbys are detached", string(v.To) + " is committed and promoted", "the others follow it"}
 		after(len(without(s.State.Sync, v.To)), "until "+string(s.State.Primary)+" follows")
 	case VerbFailover:
-		plan.PauseS, plan.BehindBytes = s.usualPause(Failover, false, (p.LeaseWait()+time.Second).Seconds()),
-			s.lag(v.To)
+		plan.PauseS, plan.BehindBytes =
+			s.usualPause(Failover, false, (p.LeaseWait()+time.Second).Seconds()), s.lag(v.To)
 		plan.Steps = []string{
 			"the lease of " + string(s.State.Primary) + " is waited out",
 			"all standbys are detached, " + string(v.To) + " once it has what the others have",
@@ -331,7 +332,7 @@ func (s Situation) Plan(v Verb, p Policy, room Room) Plan {
 	return plan
 }
 
-// acknowledges says what VerbAck would.
+// acknowledges describes what VerbAck would do.
 func (s State) acknowledges() string {
 	last := s.LastAutomatic
 	if last == nil {
@@ -345,8 +346,8 @@ func (s State) acknowledges() string {
 	return what + " is acknowledged: another may happen by itself"
 }
 
-// usualPause is the median of those of the last five operations of a kind, in seconds from when they began. One that nobody asked for has the lease behind it when it
-// begins, so the two do not mix.
+// usualPause returns the median pause of the last five operations of a kind, in seconds from their start. Automatic
+// operations count separately, because they begin after the lease has expired.
 func (s Situation) usualPause(kind OperationKind, automatic bool, otherwise float64) float64 {
 	var last []float64
 	for _, e := range slices.Backward(s.State.History) {
@@ -406,7 +407,7 @@ func (s Situation) Cluster(p Policy, leader string, now time.Time) Cluster {
 	return c
 }
 
-// behind tells whether a standby's position says how far it is behind the primary: not while it is being made one, nor in another history.
+// behind tells whether a standby's position shows its lag. It does not during a rejoin, or in another history.
 func (s Situation) behind(id ID) bool {
 	primary, st := s.Sights[s.State.Primary].Status, s.Sights[id].Status
 	if primary.Position == 0 || st.Role != RoleStandby || st.Position == 0 {
@@ -479,7 +480,7 @@ func (s Situation) Explain(id ID, p Policy, room Room) Explanation {
 	return e
 }
 
-// obstacle is the check that failed and matters most: one that nobody can override, if there is one.
+// obstacle returns the most important failed check. It prefers one that cannot be overridden.
 func obstacle(checks []Check) (worst Check) {
 	for _, c := range checks {
 		if !c.OK && (worst.Rule == "" || worst.Forceable && !c.Forceable) {

@@ -44,14 +44,14 @@ func TestCapacity(t *testing.T) {
 		verb   Verb
 		room   Room
 		blocks []Rule
-		used   float64 // 0: it is not told
+		used   float64 // 0: not reported
 	}{
 		{"a drain that fits", Verb{Verb: VerbDrain, Region: "b"}, fits, nil, 0.45},
 		{"one that does not", Verb{Verb: VerbDrain, Region: "b"}, full, []Rule{RuleCapacity}, 1.6},
 		{"one that does not, forced", Verb{Verb: VerbDrain, Region: "b", Force: []Rule{RuleCapacity}}, full, nil, 1.6},
 		{"one of which nobody knows", Verb{Verb: VerbDrain, Region: "b"}, Room{Bears: 90, Room: 10, Used: 1.6}, nil, 0},
 		{"one into nothing", Verb{Verb: VerbDrain, Region: "b"}, Room{Bears: 30, Known: true}, []Rule{RuleCapacity}, 0},
-		// Its region is gone already, whatever the others can bear.
+		// The region is already gone, so the others' capacity does not matter.
 		{"a failover", Verb{Verb: VerbFailover, To: "b", Force: []Rule{RuleNotSuspected}}, full, nil, 1.6},
 		{"a switchover leaves both in service", Verb{Verb: VerbSwitchover, To: "b"}, full, nil, 0},
 		{"nor does a pause take any", Verb{Verb: VerbPause}, full, nil, 0},
@@ -84,7 +84,7 @@ func TestCapacity(t *testing.T) {
 	}
 }
 
-// A database is copied anew only where there is somebody to copy, and where that leaves a standby with every acknowledged write.
+// A rebuild needs a primary to copy from, and must leave a standby that has every acknowledged write.
 func TestRebuildBlockers(t *testing.T) {
 	gone := func(id ID) func(*testing.T, *Situation) {
 		return func(_ *testing.T, s *Situation) {

@@ -2,8 +2,8 @@ package regions
 
 import "github.com/shortline/shortline/geo"
 
-// KnownPoint is where a region is that is named like one of the large clouds', or by its part of the world: a default for
-// --region-point, right within some tens of kilometres.
+// KnownPoint returns the location of a region that is named after a large cloud's region or a part of the world. It is
+// the default for --region-point, and is accurate to some tens of kilometres.
 func KnownPoint(id ID) (geo.Point, bool) {
 	for _, p := range knownPoints {
 		for _, name := range p.names {

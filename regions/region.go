@@ -1,9 +1,9 @@
-// Package regions says which regions there are, which of them takes writes, and where a client should go: the state that
-// the control plane agrees on, the decision what to do about a failure, and the choice of a region for a client.
+// Package regions says which regions exist, which one takes writes, and where a client should go. It holds the control
+// plane's agreed state, the decisions about failures, and the routing of clients.
 //
-// It promises that deciding is pure: a state machine here reads neither clock nor randomness, and the same inputs give the
-// same action. What acts, and what talks to other nodes or to databases, lies in the packages below it. It knows no HTTP,
-// no raft, no memberlist and no SQL.
+// All decisions are pure. A state machine here reads neither clock nor randomness, and the same inputs give the same
+// action. The subpackages act, and talk to other nodes and to databases. This package knows no HTTP, raft, memberlist
+// or SQL.
 package regions
 
 import (
@@ -20,9 +20,8 @@ type ID string
 func ParseID(s string) (ID, error) {
 	bad := strings.IndexFunc(s, func(r rune) bool { return (r < 'a' || r > 'z') && (r < '0' || r > '9') && r != '-' })
 	if s == "" || len(s) > 32 || bad >= 0 || s[0] == '-' || s[len(s)-1] == '-' {
-		return "",
-			fmt.Errorf(
-				"region %q must be 1 to 32 lower-case letters, digits or '-', and neither begin nor end with '-'", s)
+		return "", fmt.Errorf(
+			"region %q must be 1 to 32 lower-case letters, digits or '-', and neither begin nor end with '-'", s)
 	}
 	return ID(s), nil
 }
@@ -31,7 +30,7 @@ func ParseID(s string) (ID, error) {
 type Region struct {
 	ID    ID        `json:"name"`
 	Point geo.Point `json:"point"`
-	// Agents are the addresses of the database agent's internal listener.
+	// Agent is the address of the database agent's internal listener.
 	Agent string `json:"agent,omitempty"`
 	// Witness says that it has a vote and nothing else: no nodes, no database.
 	Witness bool `json:"witness,omitempty"`

@@ -3,22 +3,24 @@ package regions
 // Risk is what would happen if the primary region failed now.
 type Risk struct {
 	To ID `json:"to,omitempty" doc:"The region that would most likely take over"`
-	// Bytes of log with acknowledged writes would be lost; 0 in quorum mode. Writes is an estimate of how many that are.
+	// Bytes is how much WAL with acknowledged writes would be lost. It is 0 in quorum mode. Writes estimates the number
+	// of those writes.
 	Bytes  int64 `json:"bytes" doc:"Bytes of log with acknowledged writes that would be lost"`
 	Writes int64 `json:"writes" doc:"About how many writes those are"`
 	// Behind is how many bytes To is behind, confirmed or not.
 	Behind int64 `json:"behind_bytes" doc:"Bytes of log that this region is behind"`
-	// PauseS is about how long writes would wait, 0 where nobody can tell because an operator is needed.
+	// PauseS estimates how long writes would wait. It is 0 (unknown) if an operator is needed.
 	PauseS float64 `json:"pause_s" doc:"Seconds that writes would wait; 0 where an operator is needed"`
-	// Barred is the rule that would keep a failover from happening by itself, "" for none; Why says it in words.
+	// Barred is the rule that would prevent an automatic failover, or "". Why explains it.
 	Barred Rule   `json:"barred,omitempty" doc:"The rule that would bar an automatic failover"`
 	Why    string `json:"why,omitempty" doc:"That rule in words"`
 }
 
-// bytesAWrite is what a write takes in the log, roughly: a queue, a change, an idempotency row and their index entries.
+// bytesAWrite is the rough size of a write in the WAL: a queue, a change, an idempotency row and their index entries.
 const bytesAWrite = 600
 
-// Risk estimates it. The pause is until suspicion, by when the lease is over, and then what failovers took from there, or a second.
+// Risk estimates the risk. The pause has two parts. The first lasts until the primary is suspected, and the lease has
+// expired by then. The second is what past failovers took from there, or one second.
 func (s Situation) Risk(p Policy) Risk {
 	p = p.WithDefaults()
 	var r Risk

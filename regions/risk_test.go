@@ -2,7 +2,7 @@ package regions
 
 import "testing"
 
-// What is told to expect is what it usually took, by its own kind, and a reckoned figure before there is any.
+// The expected pause is the usual pause of that kind of operation. Without any history it is an estimate.
 func TestExpectedPauses(t *testing.T) {
 	entry := func(kind OperationKind, automatic bool, ms float64) Entry {
 		return Entry{Event: string(kind), Automatic: automatic, PauseMS: ms}

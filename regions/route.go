@@ -10,7 +10,7 @@ import (
 	"github.com/shortline/shortline/geo"
 )
 
-// MaxLag is how far the memory of a region may be behind before clients are sent to one that is nearer the present.
+// MaxLag is how stale a region's memory may be before clients are sent to a fresher region.
 const MaxLag = time.Minute
 
 // sameDistance is how close two distances must be for the regions to count as equally near.
@@ -19,13 +19,13 @@ const sameDistance geo.Metres = 1
 // Fault is why clients should not use a region.
 type Fault uint8
 
-// The faults, of which a region has the first that applies.
+// The faults. A region has the first that applies.
 const (
-	Fit     Fault = iota // there is none
+	Fit     Fault = iota // no fault
 	Down                 // no node is ready
 	Off                  // it is draining or drained
-	Behind               // its memory is too old
-	Spilled              // it has too much to do, and this client is one of those that should go elsewhere
+	Behind               // its memory is too stale
+	Spilled              // it is overloaded, and this client is among those that should go elsewhere
 )
 
 // fault tells what bars every client from the place.
@@ -41,14 +41,14 @@ func (p *Place) fault() Fault {
 	return Fit
 }
 
-// Client is who is to be sent to a region.
+// Client describes the client to route.
 type Client struct {
 	Point geo.Point
-	// Key tells clients apart, so that the same ones leave a region that has too much to do as long as it has; see ClientKey.
+	// Key identifies the client, so that the same clients stay away while a region is overloaded. See ClientKey.
 	Key uint64
 }
 
-// ClientKey makes a Client's Key of what names it, such as its network.
+// ClientKey derives a Client's Key from a name, such as its network.
 func ClientKey(name string) uint64 {
 	h := fnv.New64a()
 	_, _ = h.Write([]byte(name))
@@ -65,14 +65,13 @@ type Choice struct {
 // Route is every region in the order in which a client should try them.
 type Route struct {
 	Choices []Choice
-	// Desperate says that no region is fit, and that the order is as if all were.
+	// Desperate means that no region is fit. They are then ordered as if all were.
 	Desperate bool
 }
 
-// Route is where a client should go: the nearest region by great circle among those that are fit, ties by round trip from
-// this node, then by name; the ones that are not fit come last, in the same order. Of the clients of a region that has too
-// much to do, its share Spill is sent to the next. When no region is fit, it is as if all were. It appends to buf, which
-// may be nil.
+// Route orders the regions for a client. Fit regions come first, by great-circle distance, then by round trip from this
+// node, then by name. Unfit regions follow in the same order. An overloaded region sends the share Spill of its clients
+// to the next. If no region is fit, all count as fit. Route reuses buf, which may be nil.
 func (v *View) Route(c Client, buf []Choice) Route {
 	r := Route{Choices: buf[:0]}
 	fit := 0
@@ -88,7 +87,7 @@ func (v *View) Route(c Client, buf []Choice) Route {
 		r.Choices = append(r.Choices, Choice{Place: p, Distance: geo.Distance(c.Point, p.Point), Fault: f})
 	}
 	r.Desperate = fit == 0
-	for i := 1; i < len(r.Choices); i++ { // few, and nearly always in order of ID: insertion is the quickest
+	for i := 1; i < len(r.Choices); i++ { // insertion sort is fastest: they are few, nearly always in ID order
 		for j := i; j > 0 && v.before(&r.Choices[j], &r.Choices[j-1], r.Desperate); j-- {
 			r.Choices[j], r.Choices[j-1] = r.Choices[j-1], r.Choices[j]
 		}
@@ -97,7 +96,7 @@ func (v *View) Route(c Client, buf []Choice) Route {
 	return r
 }
 
-// before is the order of a route, spill aside.
+// before defines the order of a route, ignoring spill.
 func (v *View) before(a, b *Choice, desperate bool) bool {
 	if fitA, fitB := a.Fault == Fit, b.Fault == Fit; fitA != fitB && !desperate {
 		return fitA
@@ -119,8 +118,8 @@ func (v *View) rtt(p *Place) time.Duration {
 	return p.RTT
 }
 
-// spill moves the first region that keeps the client to the front. Which clients a region keeps depends on the client and
-// the region alone: as its share grows, more of them leave and no other moves.
+// spill moves the first region that keeps the client to the front. The choice depends only on the client and the
+// region. So when the share grows, more clients leave and no other client moves.
 func spill(key uint64, fit []Choice) {
 	for i := range fit {
 		if kept(key, fit[i].Place) {

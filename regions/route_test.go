@@ -209,7 +209,7 @@ func BenchmarkRoute(b *testing.B) {
 	}
 }
 
-// TestSpillKeepsClients: as the share grows, clients only leave, and about as many as it says.
+// TestSpillKeepsClients: as the share grows, clients leave and none returns. Their number roughly matches the share.
 func TestSpillKeepsClients(t *testing.T) {
 	const clients = 20_000
 	gone := make([]bool, clients)
@@ -268,7 +268,7 @@ func TestView(t *testing.T) {
 	}
 }
 
-// What only the nodes of a region know of it has a next command too.
+// A fault that only a region's nodes know of also gets advice with a command.
 func TestAdvice(t *testing.T) {
 	node := func(change func(*Node)) Node { return ready("b", london, change) }
 	for _, c := range []struct {

@@ -18,16 +18,17 @@ type Setting struct {
 	Next  string `json:"next,omitempty" doc:"The value after a restart, where one is needed"`
 }
 
-// Configurer is a Database whose PostgreSQL takes other settings.
+// Configurer is a Database whose PostgreSQL settings can be changed.
 type Configurer interface {
-	// Settings changes settings, "" takes one back, and returns those that were ever changed and those that a standby needs. What can be is in force then,
-	// the rest waits for a restart. Nothing has changed where one of them is refused.
+	// Settings changes settings. The value "" resets one. It returns all settings that were ever changed, and those
+	// that a standby needs. A change is in effect on return, unless it needs a restart. If one setting is refused, none
+	// changes.
 	Settings(ctx context.Context, o Order, change map[string]string) ([]Setting, error)
-	// Restart has the server restarted. It returns when that has begun.
+	// Restart restarts the server. It returns when the restart has begun.
 	Restart(ctx context.Context, o Order) error
 }
 
-// ServerSettings are those of one region's server.
+// ServerSettings are the settings of one region's server.
 type ServerSettings struct {
 	Region   ID        `json:"region" doc:"The region's name"`
 	Primary  bool      `json:"primary" doc:"It is the primary"`
@@ -36,15 +37,16 @@ type ServerSettings struct {
 	Err      string    `json:"err,omitempty" doc:"Why they are not known, or why it does not work"`
 }
 
-// SettingsChange is what somebody wants of the settings of all regions' servers.
+// SettingsChange is a request to change the settings of all regions' servers.
 type SettingsChange struct {
-	Set            map[string]string `json:"set,omitempty"`
-	Restart        bool              `json:"restart,omitempty"`         // the standbys that wait for it, one after another
-	RestartPrimary bool              `json:"restart_primary,omitempty"` // and the primary's server
-	By             string            `json:"by"`
+	Set map[string]string `json:"set,omitempty"`
+	// Restart restarts the standbys that need it, one at a time. RestartPrimary also restarts the primary.
+	Restart        bool   `json:"restart,omitempty"`
+	RestartPrimary bool   `json:"restart_primary,omitempty"`
+	By             string `json:"by"`
 }
 
-// SettingsStep is one thing to do about the settings of a region; the zero value says that nothing is.
+// SettingsStep is one action on a region's settings. The zero value means that there is nothing to do.
 type SettingsStep struct {
 	Region  ID                `json:"region,omitempty" doc:"The region of this step"`
 	Set     map[string]string `json:"set,omitempty" doc:"The values that are set, by name"`
@@ -59,7 +61,7 @@ type SettingsAnswer struct {
 	Left    []string         `json:"left" doc:"What is left to do, in words"`
 }
 
-// neededSettings are those of which a standby needs at least its primary's value.
+// neededSettings must be at least as high on a standby as on its primary.
 var neededSettings = []string{"max_connections", "max_locks_per_transaction", "max_prepared_transactions",
 	"max_wal_senders", "max_worker_processes"}
 
@@ -71,14 +73,15 @@ func (s ServerSettings) of(name string) Setting {
 	return s.Settings[i]
 }
 
-// less compares numbers; what is none counts as 0.
+// less compares numbers. Any other text counts as 0.
 func less(a, b string) bool {
 	x, _ := strconv.Atoi(a)
 	y, _ := strconv.Atoi(b)
 	return x < y
 }
 
-// waits tells whether a restart would bring a server what it was given. A standby does not get less of what it needs before the primary has.
+// waits tells whether a restart would apply a pending setting. A standby does not lower a needed setting before the
+// primary has.
 func (s ServerSettings) waits(primary ServerSettings) bool {
 	return slices.ContainsFunc(s.Settings, func(one Setting) bool {
 		return one.Next != "" &&
@@ -86,8 +89,8 @@ func (s ServerSettings) waits(primary ServerSettings) bool {
 	})
 }
 
-// Next is the first thing to do. What a standby needs is raised at all standbys before the primary, and lowered at the primary first. One server is
-// restarted at a time, and only while the others work.
+// Next returns the next step. A needed setting is raised at all standbys first, and lowered at the primary first.
+// Servers restart one at a time, and only while the others work.
 func (c SettingsChange) Next(servers []ServerSettings) SettingsStep {
 	standbys, primary := primaryLast(servers)
 	for _, s := range append(standbys, primary) {
@@ -145,7 +148,7 @@ func early(name, value string, standbys []ServerSettings) bool {
 	})
 }
 
-// Left tells people what is left to do once Next has nothing.
+// Left tells the operator what remains to do when Next has no more steps.
 func (c SettingsChange) Left(servers []ServerSettings) []string {
 	standbys, primary := primaryLast(servers)
 	left := []string{}
@@ -182,7 +185,7 @@ func (c SettingsChange) Left(servers []ServerSettings) []string {
 	return left
 }
 
-// holds tells whether a server was not given everything.
+// holds tells whether a server has yet to get some of the settings.
 func (c SettingsChange) holds(s ServerSettings) bool {
 	for name, value := range c.Set {
 		if s.of(name).Given != value {

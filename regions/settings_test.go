@@ -7,7 +7,8 @@ import (
 	"testing"
 )
 
-// tuned is a deployment whose servers take settings as real ones do. max_connections needs a restart, work_mem does not.
+// tuned is a deployment whose servers take settings as real ones do. max_connections needs a restart, work_mem does
+// not.
 type tuned struct {
 	primary ID
 	given   map[ID]map[string]string
@@ -35,7 +36,7 @@ func (d *tuned) servers() (all []ServerSettings) {
 	return all
 }
 
-// next is what a server would allow by its files.
+// next is the limit that a server's configuration files set.
 func (d *tuned) next(id ID) int {
 	if n, err := strconv.Atoi(d.given[id]["max_connections"]); err == nil {
 		return n
@@ -116,7 +117,7 @@ func TestSettingsInOrder(t *testing.T) {
 	}
 }
 
-// A standby that is away holds up what would leave it behind, and nothing else.
+// An absent standby blocks only the changes that would leave it behind.
 func TestSettingsWithoutAStandby(t *testing.T) {
 	d := &tuned{primary: "a", given: map[ID]map[string]string{"a": {}, "b": {}, "c": {}},
 		allows: map[ID]int{"a": 200, "b": 200, "c": 200}}

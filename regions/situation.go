@@ -7,67 +7,73 @@ import (
 	"time"
 )
 
-// Situation is all that a controller decides by: the agreed state, and what it has seen by itself. Durations are by its own
-// clock, since a moment that it has seen itself.
+// Situation is the whole input of a controller's decision: the agreed state and its own observations. It measures
+// durations with its own clock, from events that it saw itself.
 type Situation struct {
 	State State
-	// Term is that in which this controller leads, Led for how long it has; 0: it does not.
+	// Term is the raft term in which this controller leads. Led is how long it has led, or 0 if it is not the leader.
 	Term uint64
 	Led  time.Duration
 	// Renewed is how long ago it applied the last renewal of the lease in its own term. Without one it is Led.
 	Renewed time.Duration
-	// Lapsed is the same in any term: who decides goes by Renewed, who tells people by this.
+	// Lapsed is like Renewed, but counts renewals of any term. Decisions use Renewed, and reports use Lapsed.
 	Lapsed time.Duration
-	// Sights are its own look at the databases.
+	// Sights are its own observations of the databases.
 	Sights map[ID]Sight
-	// InHand is for how long the operation has been under way at this step, as seen by this controller.
+	// InHand is how long this controller has seen the operation at its current step.
 	InHand time.Duration
 }
 
 // Sight is what is known of one database.
 type Sight struct {
-	Status DatabaseStatus // of the last answer
-	Known  bool           // there ever was one
-	// Silent is for how long its agent has not answered, 0 where the last question was answered.
+	Status DatabaseStatus // from the last response
+	Known  bool           // it has responded at least once
+	// Silent is how long its agent has not answered. It is 0 if the last request was answered.
 	Silent time.Duration
-	Err    string // of the last question
-	// Gone is for how long every question has found nobody who listens.
+	Err    string // from the last request
+	// Gone is how long every request has failed with ErrGone.
 	Gone time.Duration
-	// Failing is for how long its agent has been saying that the database does not answer SQL, or has not answered at all.
+	// Failing is how long its agent has reported that SQL fails, or has not answered at all.
 	Failing time.Duration
-	// Away is for how long it has not streamed from the primary, Steady for how long it has; one of them is 0.
+	// Away is how long it has not streamed from the primary, and Steady how long it has. One of them is 0.
 	Away, Steady time.Duration
-	// Ahead is for how long it has had more of the log than the primary, which takes no writes. Unmatched says that the primary has not answered
-	// since this one was looked at first, so that nobody knows.
+	// Ahead is how long it has had more WAL than a read-only primary. Unmatched means that this is unknown, because the
+	// primary has not answered since this database was first polled.
 	Ahead     time.Duration
 	Unmatched bool
-	// Rebuild says that it is about to be copied anew: it leaves the sync set first, and does not enter it.
+	// Rebuild means that it is about to be rebuilt. It leaves the sync set first, and may not enter it.
 	Rebuild bool
 	// Unready is why no node of its region could take writes, by gossip. It is empty if one could, or nobody knows.
 	Unready string
 }
 
-// Answers tells whether the last question was answered by a database that works.
+// Answers tells whether a working database answered the last request.
 func (s Sight) Answers() bool { return s.Known && s.Silent == 0 && s.Failing == 0 }
 
-// Policy is how patient a controller is. The zero value works.
+// Policy holds a controller's timeouts and limits. The zero value works.
 type Policy struct {
-	// TTL is how long a lease lasts (1.5 s), Drift by how much two clocks may differ in speed (0.01).
+	// TTL is how long a lease lasts (1.5 s). Drift is how much two clocks may differ in speed (0.01).
 	TTL   time.Duration
 	Drift float64
-	// Suspect is after how long without a renewal a primary is suspected whose database does not answer either (2.5 s), and
-	// SuspectAlive where it does (5 s): a starved machine looks like that too. SuspectGone is for one whose agent is gone and whose standbys
-	// have all lost it (when the lease has run out, 1.53 s): that much does not come of being slow.
+	// These say how long a primary may go without a renewal before it is suspected:
+	//
+	//   - Suspect applies if its database does not answer either (2.5 s).
+	//   - SuspectAlive applies if its database answers (5 s). An overloaded machine looks like that too.
+	//   - SuspectGone applies if its agent is gone and all standbys have lost it (1.53 s, when the lease has expired).
+	//     Slowness does not cause that.
 	Suspect, SuspectAlive, SuspectGone time.Duration
-	// Probe is for how long SQL must have failed from everywhere, while the lease is renewed (3 s).
+	// Probe is how long SQL must fail from everywhere before a primary that still renews its lease is suspected (3 s).
 	Probe time.Duration
-	// Away is after how long a standby leaves the sync set (10 s); Steady after how long it may enter (2 s).
+	// Away is how long a standby may be away before it leaves the sync set (10 s). Steady is how long it must stream
+	// before it enters (2 s).
 	Away, Steady time.Duration
-	// DegradeAfter is after how long the last member leaves it (15 s with a single standby region, else never; negative: never).
+	// DegradeAfter is the time after which the last member leaves the sync set. A negative value means never. The
+	// default is 15 s with a single standby region, and otherwise never.
 	DegradeAfter time.Duration
-	// Stall is after how long a step is taken to be stuck (5 s), Retarget after how long a committed target is given up (10 s).
+	// Stall is the time after which a step counts as stuck (5 s). Retarget is the time after which a committed target
+	// is abandoned (10 s).
 	Stall, Retarget time.Duration
-	// Rollback is how long a switchover may take to a committed target, before it is called off (3 s).
+	// Rollback is how long a switchover may take to commit its target. Then it is called off (3 s).
 	Rollback time.Duration
 	// Drain is how long clients are given to leave a draining region (15 s).
 	Drain time.Duration
@@ -93,19 +99,20 @@ func (p Policy) WithDefaults() Policy {
 	return p
 }
 
-// LeaseWait is how long after its own apply of the last renewal a controller can be sure that nobody holds the lease.
+// LeaseWait is how long a controller must wait to be sure that nobody holds the lease. It counts from the controller's
+// own apply of the last renewal.
 func (p Policy) LeaseWait() time.Duration {
 	drift := cmp.Or(p.Drift, 0.01)
 	return time.Duration(float64(p.TTL) * (1 + drift) / (1 - drift))
 }
 
-// For returns the policy for leases that may last longer than it says itself, because other nodes have other flags.
+// For returns the policy with at least the lease's TTL. Other nodes may have other flags, and so longer leases.
 func (p Policy) For(l Lease) Policy {
 	p.TTL = max(p.TTL, time.Duration(l.TTLMS)*time.Millisecond)
 	return p
 }
 
-// Grace is for how long a new leader suspects nobody.
+// Grace is how long a new leader suspects nobody.
 func (p Policy) Grace() time.Duration { return max(2*p.TTL, 3*time.Second) }
 
 // Patience is how long an operation may stay without a target before it is looked at again.
@@ -158,7 +165,7 @@ func (s Situation) answered() []ID {
 	return ids
 }
 
-// LinedUp returns the standbys among the members that follow another one of them, the head, or are about to; none where head is "".
+// LinedUp returns the members that follow another member (the head), or are about to. head is "" if there are none.
 func (s Situation) LinedUp(members []ID) (head ID, behind []ID) {
 	for _, id := range members {
 		if st := s.Sights[id].Status; st.Upstream != id && slices.Contains(members, st.Upstream) &&
@@ -169,7 +176,7 @@ func (s Situation) LinedUp(members []ID) (head ID, behind []ID) {
 	return head, behind
 }
 
-// Suspicion is why the primary is taken for dead, nil where it is not. It never rests on gossip.
+// Suspicion returns the reasons to think that the primary is dead, or nil. It never relies on gossip.
 func (s Situation) Suspicion(p Policy) []string {
 	p = p.WithDefaults()
 	primary := s.Sights[s.State.Primary]
@@ -194,8 +201,8 @@ func (s Situation) Suspicion(p Policy) []string {
 	return why
 }
 
-// remembers is a member of the sync set that has more of the log than the primary, which was started and takes no writes yet. "": there is none. A primary
-// has all that it ever sent, or it has lost something that may have been acknowledged.
+// remembers returns a member of the sync set that has more WAL than a restarted, still read-only primary, or "". A
+// primary that lacks WAL which it once sent may have lost acknowledged writes.
 func (s Situation) remembers() ID {
 	for _, id := range s.State.Sync {
 		if s.Sights[id].Ahead > 0 && s.inLineage(id) == nil {
@@ -210,7 +217,7 @@ func (s Situation) probesFail(p Policy) bool {
 	return s.Sights[s.State.Primary].Failing >= p.Probe && s.lost()
 }
 
-// gone tells whether nobody listens where the primary's agent did, and its standbys have lost it as well.
+// gone tells whether the primary's agent refuses connections, and the standbys have lost the primary too.
 func (s Situation) gone(p Policy) bool {
 	return s.Sights[s.State.Primary].Gone >= p.Suspect/5 && s.lost()
 }
@@ -231,7 +238,7 @@ func (s Situation) lost() bool {
 	return peers > 0
 }
 
-// Ask is what somebody wants to be done about the primary.
+// Ask is a request to move the primary.
 type Ask struct {
 	Kind      OperationKind
 	To        ID // "": whichever is best
@@ -240,14 +247,13 @@ type Ask struct {
 	Force     []Rule
 }
 
-// Blockers are all the rules that an operation would break now, those that are overridden left out.
+// Blockers returns all rules that an operation would break now, except those that it overrides.
 func (s Situation) Blockers(a Ask, p Policy) []*RefusedError {
 	p = p.WithDefaults()
 	var all []*RefusedError
 	add := func(why *RefusedError) {
-		if why != nil && !slices.Contains(a.Force, why.Rule) && !slices.ContainsFunc(all, func(o *RefusedError) bool {
-			return *o == *why
-		}) {
+		if why != nil && !slices.Contains(a.Force, why.Rule) &&
+			!slices.ContainsFunc(all, func(o *RefusedError) bool { return *o == *why }) {
 			all = append(all, why)
 		}
 	}
@@ -346,7 +352,7 @@ func (s Situation) automaticBlockers(p Policy, add func(*RefusedError)) {
 	if len(s.Suspicion(p)) == 0 {
 		add(refuse(RuleNotSuspected, "%s works as far as can be seen", s.State.Primary))
 	}
-	// Of those that may have to be chosen, the one with the greatest position must be allowed to lead.
+	// The candidate with the greatest position must be allowed to become primary.
 	if best, ok := s.best(); ok {
 		add(s.State.mayLead(best, nil))
 	}
@@ -366,7 +372,7 @@ func (s Situation) best() (ID, bool) {
 	return best, best != ""
 }
 
-// better prefers the greater position, then whoever may lead.
+// better prefers the greater position, then a region that may become primary.
 func (s Situation) better(a, b ID) bool {
 	pa, pb := s.Sights[a].Status.Position, s.Sights[b].Status.Position
 	if pa != pb {
@@ -375,7 +381,7 @@ func (s Situation) better(a, b ID) bool {
 	return s.State.mayLead(a, nil) == nil && s.State.mayLead(b, nil) != nil
 }
 
-// Intent is the command that begins what is asked for, after Blockers found nothing.
+// Intent returns the command that begins the operation. Call it after Blockers has found nothing.
 func (s Situation) Intent(a Ask, evidence []string) *Intent {
 	in := &Intent{Kind: a.Kind, Epoch: s.State.Epoch + 1, From: s.State.Primary, To: a.To, Automatic: a.Automatic,
 		AllowLoss: a.AllowLoss, Evidence: evidence}

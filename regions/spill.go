@@ -5,31 +5,31 @@ import (
 	"time"
 )
 
-// SpillLimit is the part of its capacity that a region is steered to at most.
+// SpillLimit is the share of a region's capacity above which clients are sent elsewhere.
 const SpillLimit = 0.8
 
 const (
-	// spillFelt is how long it takes until clients follow a changed share: answers of DNS live half a minute.
+	// spillFelt is how long clients take to follow a new share. DNS answers live for half a minute.
 	spillFelt = 30 * time.Second
-	// spillPace is how long it takes to go most of the way to the share that seems right. It is longer than spillFelt, so
-	// that what was done is seen before more is done.
+	// spillPace is how long the share takes to move most of the way to its target. It exceeds spillFelt, so that a
+	// change shows its effect before the next one.
 	spillPace = 60 * time.Second
-	// spillSlack is how far the share may be from the right one without being changed.
+	// spillSlack is how far the share may be from its target without being changed.
 	spillSlack = 0.01
-	// spillMost is the greatest share: somebody has to tell whether the load is still there.
+	// spillMost is the greatest share. Some clients must stay, to show whether the load is still there.
 	spillMost = 0.95
 )
 
-// Spill decides, for the node that has it, which share of the clients nearest to its region should go elsewhere. All nodes
-// of a region publish what they find and start from the mean of it, so that they agree. It knows no clock: the caller says
-// how much time has passed.
+// Spill computes, at one node, the share of its region's nearest clients that should go elsewhere. All nodes of a
+// region publish their result and start from the mean, so they agree. Spill has no clock: the caller says how much time
+// has passed.
 type Spill struct {
-	felt float64 // the share that clients follow by now, as far as one can tell
+	felt float64 // an estimate of the share that clients follow by now
 	have bool
 }
 
-// Step returns the share to publish. load is the region's part of capacity in use, share is the mean that its nodes
-// publish, room is what the other regions could take, as part of this one's capacity.
+// Step returns the share to publish. load is the used fraction of the region's capacity. share is the mean that its
+// nodes publish. room is what the other regions could take, as a fraction of this region's capacity.
 func (s *Spill) Step(load, share, room float64, passed time.Duration) float64 {
 	if !s.have {
 		s.felt, s.have = share, true
@@ -38,11 +38,11 @@ func (s *Spill) Step(load, share, room float64, passed time.Duration) float64 {
 	if load <= 0 && share == 0 {
 		return 0
 	}
-	wish := load / (1 - min(s.felt, spillMost)) // what would come if nobody was sent away
+	wish := load / (1 - min(s.felt, spillMost)) // the load if no client were sent away
 	right := 0.0
 	if wish > SpillLimit {
 		right = 1 - SpillLimit/wish
-		right = min(right, s.felt+room/wish, spillMost) // there is no use in sending them to others that are full
+		right = min(right, s.felt+room/wish, spillMost) // do not send clients to regions that are full
 	}
 	step := right - share
 	if math.Abs(step) < spillSlack && right != 0 {

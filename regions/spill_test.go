@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// spillWorld is three regions of 1,000 requests a second, whose clients follow a new share only when their answer from DNS
-// has run out, and whose load is told with the delay of a moving average and of gossip.
+// spillWorld simulates three regions of 1,000 requests a second. Clients follow a new share only when their DNS answer
+// expires. A moving average and gossip delay the reported load.
 type spillWorld struct {
 	demand [3]float64 // of the clients nearest to each
 	decide func(region int, load, share, room float64) float64
@@ -35,7 +35,7 @@ func newSpillWorld(decide func(int, float64, float64, float64) float64) *spillWo
 	return w
 }
 
-// second lets one second pass: clients ask again, loads follow, and every second second the regions decide.
+// second simulates one second. Clients ask again and loads follow. The regions decide every two seconds.
 func (w *spillWorld) second() {
 	w.now++
 	now := w.now
@@ -72,8 +72,8 @@ func (w *spillWorld) second() {
 	}
 }
 
-// settle runs for some minutes and returns the load of the first region at the end, the greatest and least of its last ten minutes, and
-// how often it turned from rising to falling by more than a hundredth.
+// settle runs for some minutes. It returns the first region's final load, and its highest and lowest in the last ten
+// minutes. turns counts how often the load turned from rising to falling by more than 0.01.
 func (w *spillWorld) settle(minutes int) (end, high, low float64, turns int) {
 	low = math.Inf(1)
 	mark, rising := w.load[0], true
@@ -98,7 +98,7 @@ func stepper() func(int, float64, float64, float64) float64 {
 	return func(r int, load, share, room float64) float64 { return s[r].Step(load, share, room, 2*time.Second) }
 }
 
-// TestSpillDoesNotOscillate: a region with 160 % of its capacity comes to the limit within minutes, once, and stays.
+// TestSpillDoesNotOscillate: a region at 160 % of its capacity reaches the limit within minutes and stays there.
 func TestSpillDoesNotOscillate(t *testing.T) {
 	w := newSpillWorld(stepper())
 	w.demand = [3]float64{1600, 400, 300}
@@ -115,7 +115,7 @@ func TestSpillDoesNotOscillate(t *testing.T) {
 	}
 }
 
-// TestSpillMutant: without patience the same world swings for ever, which the measure notices.
+// TestSpillMutant: without damping the same world oscillates forever, and the test notices.
 func TestSpillMutant(t *testing.T) {
 	w := newSpillWorld(func(_ int, load, share, _ float64) float64 {
 		if wish := load / (1 - min(share, 0.95)); wish > SpillLimit {
@@ -131,7 +131,7 @@ func TestSpillMutant(t *testing.T) {
 	}
 }
 
-// TestSpillIntoFullRegions: what nobody can take stays where it is.
+// TestSpillIntoFullRegions: load that no other region can take stays where it is.
 func TestSpillIntoFullRegions(t *testing.T) {
 	w := newSpillWorld(stepper())
 	w.demand = [3]float64{1600, 900, 900}

@@ -8,37 +8,38 @@ import (
 	"github.com/shortline/shortline/geo"
 )
 
-// State is what the control plane agrees on: every node follows it, and it changes through Apply alone. A State is never
-// changed once it was returned, so it may be read from many goroutines; nobody may write to what it refers to.
+// State is what the control plane agrees on. Every node follows it, and only Apply changes it. A returned State is
+// immutable, so many goroutines may read it. Do not write to anything that it refers to.
 type State struct {
-	Cluster   string `json:"cluster"`    // its name, chosen by people
-	ClusterID string `json:"cluster_id"` // made at random when it was set up; "" before that
+	Cluster   string `json:"cluster"`    // its name, chosen by the operator
+	ClusterID string `json:"cluster_id"` // chosen at random at bootstrap; "" before that
 
-	// Epoch is the newest that was begun. Primary takes writes in PrimaryEpoch, as long as it holds the lease of it; the two
-	// epochs differ while an operation is under way.
+	// Epoch is the newest epoch. Primary takes writes in PrimaryEpoch, while it holds that epoch's lease. The two
+	// epochs differ during an operation.
 	Epoch        uint64 `json:"epoch"`
 	Primary      ID     `json:"primary"`
 	PrimaryEpoch uint64 `json:"primary_epoch"`
-	// Attempt counts, within the whole history, the changes after which older commands to databases must not count any more.
+	// Attempt counts the changes that make earlier commands to databases stale. It is never reset.
 	Attempt uint32 `json:"attempt"`
 
-	// Lineage has an entry for every epoch that had a primary, oldest first. Generation grows with each fork at which a reader may
-	// have been ahead; caches put it into their keys.
+	// Lineage has an entry for every epoch that had a primary, oldest first. Generation grows with each fork at which a
+	// reader may have been ahead; caches put it into their keys.
 	Lineage    []Fork `json:"lineage"`
 	Generation uint64 `json:"generation"`
 
 	Lease   Lease              `json:"lease"`
 	Regions map[ID]RegionState `json:"regions"`
 
-	// Sync is the sync set, sorted: of its members any one may have confirmed an acknowledged write, so a failover needs an answer
-	// from each. Names is what the primary is told to wait for, always a part of Sync; it is smaller while the set shrinks.
+	// Sync is the sync set, sorted. Any member may have confirmed an acknowledged write, so a failover needs an answer
+	// from each. Names are the standbys that the primary is told to wait for. They are always a subset of Sync, and a
+	// smaller one while the set shrinks.
 	Sync       []ID       `json:"sync"`
 	Names      []ID       `json:"names"`
 	Durability Durability `json:"durability"`
 
 	Paused    *Note      `json:"paused,omitempty"` // who paused the automation, nil while it is on
 	Operation *Operation `json:"operation,omitempty"`
-	// LastAutomatic is the latest failover that nobody asked for; Acknowledged says that people know of it.
+	// LastAutomatic is the latest automatic failover. Its Acknowledged field says that an operator knows of it.
 	LastAutomatic *Automatic `json:"last_automatic,omitempty"`
 	// AbortedAt is when an operation was last called off.
 	AbortedAt time.Time `json:"aborted_at,omitzero"`
@@ -47,35 +48,35 @@ type State struct {
 	Entries uint64  `json:"entries"` // how many there ever were
 }
 
-// maxHistory bounds State.History, maxLineage State.Lineage: what is dropped is the oldest.
+// maxHistory bounds State.History, and maxLineage bounds State.Lineage. The oldest entries are dropped.
 const (
 	maxHistory = 300
 	maxLineage = 1000
 )
 
-// Fork is where the history of an epoch left the one before.
+// Fork is where an epoch left the previous history.
 type Fork struct {
 	Epoch    uint64    `json:"epoch"`
 	Region   ID        `json:"region"` // its primary
 	Fork     LSN       `json:"fork"`
 	Timeline uint32    `json:"timeline"`
-	Same     bool      `json:"same,omitempty"` // nothing forked: the same server went on
+	Same     bool      `json:"same,omitempty"` // nothing forked: the same server continued
 	At       time.Time `json:"at"`
 }
 
-// Lease is the right to acknowledge writes, as far as it is agreed upon: for how long it lasts, only the clock of who holds
-// it and of who waits for its end can tell.
+// Lease is the agreed part of the right to acknowledge writes. It has no expiry time. The holder and the waiting
+// controller each measure that with their own clock.
 type Lease struct {
 	Region   ID     `json:"region"`
 	Epoch    uint64 `json:"epoch"`
 	Renewals uint64 `json:"renewals"` // in this epoch, by any node
 	// Holders are the nodes that renewed and did not surrender since, with the number of their last renewal.
 	Holders map[string]uint64 `json:"holders,omitempty"`
-	// TTLMS is the longest that any renewal of this epoch was to last.
+	// TTLMS is the longest TTL that any renewal of this epoch asked for.
 	TTLMS int64 `json:"ttl_ms,omitempty"`
 }
 
-// Duty says what a region is there for.
+// Duty says whether a region is in service.
 type Duty string
 
 // The duties.
@@ -85,15 +86,15 @@ const (
 	Drained  Duty = "drained"  // it serves nobody and confirms no write
 )
 
-// RegionState is what is agreed upon about one region.
+// RegionState is the agreed state of one region.
 type RegionState struct {
 	Point   geo.Point `json:"point"`
 	Agent   string    `json:"agent,omitempty"` // where its database agent listens
 	Witness bool      `json:"witness,omitempty"`
 	Duty    Duty      `json:"state"`
-	// Held says that it came back from a failure: it serves reads, but becomes primary only once somebody undrained it.
+	// Held means that it came back from a failure. It serves reads, but cannot become primary until it is undrained.
 	Held bool `json:"held,omitempty"`
-	// Rebuild says that its database's history was abandoned: nothing but a copy of the primary makes it a standby.
+	// Rebuild means that its database's history was abandoned. Only a fresh copy of the primary makes it a standby.
 	Rebuild bool      `json:"rebuild,omitempty"`
 	Why     string    `json:"why,omitempty"`
 	Since   time.Time `json:"since"`
@@ -106,7 +107,7 @@ type DurabilityMode string
 const (
 	Quorum   DurabilityMode = "quorum"   // the loss of a region: a standby confirmed it
 	Degraded DurabilityMode = "degraded" // no standby has to confirm at the moment; bars automatic failover
-	Async    DurabilityMode = "async"    // none ever has to, by choice
+	Async    DurabilityMode = "async"    // the operator chose that no standby ever has to confirm
 )
 
 // Durability is the mode with its reason.
@@ -124,7 +125,7 @@ type Note struct {
 	At  time.Time `json:"at" doc:"When it was done"`
 }
 
-// Automatic is a failover that nobody asked for.
+// Automatic records an automatic failover.
 type Automatic struct {
 	Epoch        uint64    `json:"epoch" doc:"The epoch that it began"`
 	From         ID        `json:"from" doc:"The old primary"`
@@ -140,28 +141,29 @@ type OperationKind string
 const (
 	Failover   OperationKind = "failover"   // from a primary that may be dead
 	Switchover OperationKind = "switchover" // from one that takes part
-	// Reinstate begins a new epoch at the same primary: after an operation was called off, or the control state restored.
+	// Reinstate begins a new epoch at the same primary: after an operation was called off, or the control state
+	// restored.
 	Reinstate OperationKind = "reinstate"
 )
 
-// Step is how far an operation has come. Steps are done again where a controller cannot know whether the one before it did
-// them; each is idempotent.
+// Step is how far an operation has come. Every step is idempotent. A controller repeats a step if it cannot know
+// whether its predecessor did it.
 type Step string
 
-// The steps, in order. Those that are committed for their own sake are StepIntent, StepTarget and StepPrimary.
+// The steps, in order. Only StepIntent, StepTarget and StepPrimary need a commit of their own.
 const (
 	StepIntent   Step = "intent"    // no lease of the old epoch can be renewed any more
 	StepLease    Step = "lease"     // surrendered, or waited out
 	StepReadOnly Step = "read-only" // switchover: the source takes no new writes
 	StepCatchUp  Step = "catch-up"  // switchover: the target has all of the source's log
 	StepDetach   Step = "detach"    // nobody receives from the old primary, positions are final
-	StepTarget   Step = "target"    // which region it will be; from here forward only
+	StepTarget   Step = "target"    // the next primary is chosen, and there is no way back
 	StepPromote  Step = "promote"   // the target's database is a primary and knows its epoch
 	StepPrimary  Step = "primary"   // the region is primary: leases of the new epoch are given out
 	StepFollow   Step = "follow"    // a standby that confirms writes streams from it
 )
 
-// Mark says that a step is done, and its share of the pause.
+// Mark records a completed step and its share of the pause.
 type Mark struct {
 	Step   Step      `json:"step" doc:"The step's name"`
 	At     time.Time `json:"at" doc:"When it was done"`
@@ -169,7 +171,7 @@ type Mark struct {
 	Note   string    `json:"note,omitempty" doc:"More about it, in words"`
 }
 
-// Operation is a change of the primary under way.
+// Operation is a running move of the primary.
 type Operation struct {
 	Kind  OperationKind `json:"kind" doc:"failover, switchover or reinstate"`
 	Epoch uint64        `json:"epoch" doc:"The epoch that it begins"`
@@ -184,15 +186,17 @@ type Operation struct {
 	Evidence   []string  `json:"evidence,omitempty" doc:"The observations that led to it"`
 	Begun      time.Time `json:"begun" doc:"When it began"`
 
-	// Members are the regions that are detached and of whose positions the target has the greatest.
+	// Members are the regions that get detached. The target has the greatest position among them.
 	Members []ID `json:"members" nullable:"true" doc:"The standbys to choose from; may be null, as after a restore"`
-	// Target, once committed, never changes within the epoch. Position is what it holds, Names are who confirms its writes.
+	// Target never changes within the epoch once it is committed. Position is its WAL position. Names are the standbys
+	// that confirm its writes.
 	Target   ID   `json:"target,omitempty" doc:"The region that was chosen"`
 	Position LSN  `json:"position,omitempty" doc:"How far the target's log goes"`
 	Names    []ID `json:"names,omitempty" doc:"The standbys that will confirm its writes"`
 	// Restored says that the target's database was restored from a backup: see Restore.
 	Restored bool `json:"restored,omitempty" doc:"The target's database came from a backup"`
-	// Floor is what a target must hold at least, since one was given up that held it; Abandoned are those.
+	// Floor is the least position that a target must have, because an abandoned target had it. Abandoned lists those
+	// targets.
 	Floor     LSN  `json:"floor,omitempty" doc:"The log position that a target must have reached"`
 	Abandoned []ID `json:"abandoned,omitempty" doc:"Earlier targets that were given up"`
 
@@ -200,10 +204,10 @@ type Operation struct {
 	Marks []Mark `json:"marks" doc:"The steps so far"`
 }
 
-// Decided tells whether a target is committed: from then on it goes forward only.
+// Decided tells whether a target is committed. After that there is no way back.
 func (o *Operation) Decided() bool { return o.Target != "" }
 
-// covered tells whether some target held, and Floor or Position says up to where, all that was ever acknowledged.
+// covered tells whether some target had every acknowledged write. Floor or Position then says where those writes end.
 func (o *Operation) covered() bool { return o.Floor > 0 || o.Decided() && o.Kind != Reinstate }
 
 // Entry is one event of the history.
@@ -220,12 +224,13 @@ type Entry struct {
 	Automatic  bool      `json:"automatic,omitempty" doc:"No operator asked for it"`
 	Evidence   []string  `json:"evidence,omitempty" doc:"The observations that led to it"`
 	Overridden []Rule    `json:"overridden,omitempty" doc:"The rules that it broke by force"`
-	// PauseMS is for how long no write could be acknowledged, Steps what it was made of: the intent's share is what had passed before.
+	// PauseMS is how long no write could be acknowledged. Steps breaks that down. The intent's share is the time before
+	// the operation began.
 	PauseMS float64 `json:"pause_ms,omitempty" doc:"Milliseconds in which no write was acknowledged"`
 	Steps   []Mark  `json:"steps,omitempty" doc:"The steps that it took"`
 }
 
-// Order is what commands to databases carry now, given by the control leader of a term.
+// Order returns the order that the raft leader of a term now sends with its commands to databases.
 func (s State) Order(term uint64) Order { return Order{Epoch: s.Epoch, Attempt: s.Attempt, Term: term} }
 
 // Fork returns the lineage of the primary's epoch.
@@ -248,13 +253,14 @@ func (s State) Databases() []ID {
 	return ids
 }
 
-// TakesWrites tells whether the region's nodes may ask for the lease of an epoch: it is primary, and nothing is under way
-// that takes that from it.
+// TakesWrites tells whether the region's nodes may request an epoch's lease. The region must be primary, and no
+// operation may be moving the primary away.
 func (s State) TakesWrites(region ID, epoch uint64) bool {
 	return s.Primary == region && s.PrimaryEpoch == epoch && epoch != 0 && s.Epoch == s.PrimaryEpoch
 }
 
-// Coming is the epoch in which a region is about to become primary, for it is agreed on as the target; 0: it is not.
+// Coming returns the epoch in which a region is about to become primary, as the committed target. Otherwise it returns
+// 0.
 func (s State) Coming(region ID) uint64 {
 	if op := s.Operation; op != nil && op.Target == region && region != "" && s.PrimaryEpoch != op.Epoch {
 		return op.Epoch
@@ -262,7 +268,7 @@ func (s State) Coming(region ID) uint64 {
 	return 0
 }
 
-// Single is the state of a deployment of one region without a control plane: it is primary for good.
+// Single returns the state of a single region without a control plane. That region is always primary.
 func Single(cluster string, region ID, at geo.Point, epoch uint64, now time.Time) State {
 	return State{
 		Cluster: cluster, ClusterID: cluster, Epoch: epoch, Primary: region, PrimaryEpoch: epoch,

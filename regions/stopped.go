@@ -14,11 +14,11 @@ type Stopped struct {
 	Next string  `json:"next" doc:"What to do about it"`
 }
 
-// notable is for how long something must be wrong before people are told: a connection that breaks is there again in less.
+// notable is how long a fault must last before it is reported. A broken connection comes back sooner.
 const notable = time.Second
 
-// Stopped tells why no write can be acknowledged now and since when, or nil. It looks at the same things as Suspicion, but also at who confirms
-// writes, and it decides nothing.
+// Stopped tells why no write can be acknowledged now, and for how long, or returns nil. It checks what Suspicion
+// checks, and also the standbys that confirm writes. It decides nothing.
 func (s Situation) Stopped(p Policy) *Stopped {
 	p = p.WithDefaults()
 	id, primary := s.State.Primary, s.Sights[s.State.Primary]
@@ -30,8 +30,8 @@ func (s Situation) Stopped(p Policy) *Stopped {
 	takeOver := func() string { return s.takeOver(p) }
 	lapsed := max(s.Renewed, s.Lapsed)
 	if op := s.State.Operation; op != nil && s.State.PrimaryEpoch != op.Epoch {
-		add(lapsed, func() string { return "wait for its end: shortline region watch" }, "a %s from %s is under way",
-			op.Kind, op.From)
+		add(lapsed, func() string { return "wait for its end: shortline region watch" },
+			"a %s from %s is under way", op.Kind, op.From)
 		return &all[0]
 	}
 	if primary.Known && !works && primary.Failing >= notable && (primary.Silent == 0 || s.lost()) {
@@ -51,8 +51,8 @@ func (s Situation) Stopped(p Policy) *Stopped {
 		if len(st.Sync) == 1 {
 			absent = string(st.Sync[0]) + " does not stream from it"
 		}
-		add(away, func() string { return s.unblock(p) }, "%s waits for a standby to confirm each write, and %s",
-			id, absent)
+		add(away, func() string { return s.unblock(p) },
+			"%s waits for a standby to confirm each write, and %s", id, absent)
 	}
 	if more := s.remembers(); works && more != "" {
 		add(s.Sights[more].Ahead, takeOver, "the database of %s has lost some of its log, which %s has", id, more)
@@ -73,8 +73,8 @@ func (s Situation) Stopped(p Policy) *Stopped {
 	return &all[0]
 }
 
-// unconfirmed tells for how long none of those has streamed from the primary of which it waits for one; ok is false where it waits for nobody, or
-// one does.
+// unconfirmed tells how long all standbys that the primary waits for have been away. ok is false if it waits for
+// nobody, or if one of them streams.
 func (s Situation) unconfirmed() (away time.Duration, ok bool) {
 	names := s.Sights[s.State.Primary].Status.Sync
 	for i, id := range names {
@@ -88,7 +88,7 @@ func (s Situation) unconfirmed() (away time.Duration, ok bool) {
 	return away, len(names) > 0
 }
 
-// unblock is how writes go on that no standby confirms.
+// unblock tells the operator how to resume writes when no standby confirms them.
 func (s Situation) unblock(p Policy) string {
 	if s.degradeAfter(p) >= 0 {
 		return fmt.Sprintf("wait: after %v they go on without", s.degradeAfter(p))
@@ -102,7 +102,7 @@ func (s Situation) unblock(p Policy) string {
 	return back
 }
 
-// takeOver is how another region becomes primary.
+// takeOver tells the operator how another region becomes primary.
 func (s Situation) takeOver(p Policy) string {
 	if s.Risk(p).Barred == "" {
 		return "wait: another region takes over by itself"
@@ -132,7 +132,7 @@ func (s Situation) takeOver(p Policy) string {
 	return "bring " + string(s.State.Primary) + " back: systemctl start shortline-db shortline"
 }
 
-// next is what to do about a region that is not well, "" for nothing.
+// next tells the operator what to do about an unhealthy region, or returns "".
 func (s Situation) next(id ID) string {
 	r, sight := s.State.Regions[id], s.Sights[id]
 	undrain, then, rebuild := "shortline region undrain "+string(id), "", ""
@@ -179,7 +179,7 @@ func joined(ids []ID) string {
 	return strings.Join(text, ", ")
 }
 
-// waited is for how long no write could be acknowledged when an operation began.
+// waited returns how long writes had already been paused when the operation began.
 func waited(marks []Mark) time.Duration {
 	if i := slices.IndexFunc(marks, func(m Mark) bool { return m.Step == StepIntent }); i >= 0 {
 		return time.Duration(marks[i].TookMS * float64(time.Millisecond))
@@ -187,5 +187,5 @@ func waited(marks []Mark) time.Duration {
 	return 0
 }
 
-// Since is when the pause of an operation began: before the operation, where the primary had failed.
+// Since returns when the operation's pause began. If the primary had failed, that is before the operation began.
 func (o *Operation) Since() time.Time { return o.Begun.Add(-waited(o.Marks)) }

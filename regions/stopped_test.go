@@ -6,7 +6,8 @@ import (
 	"time"
 )
 
-// Whatever keeps everybody from writing is told, since when, and with the next command; and nothing is while somebody can write.
+// Every cause that stops all writes is reported with its duration and the next command. Nothing is reported while
+// writes work.
 func TestStopped(t *testing.T) {
 	silent := func(for_ time.Duration) func(*Sight) {
 		return func(b *Sight) { b.Silent, b.Failing, b.Away, b.Steady = for_, for_, for_, 0 }
@@ -86,7 +87,7 @@ func TestStopped(t *testing.T) {
 	}
 }
 
-// Each region that is not well has a next step, and a lag only where its position says one.
+// Each unhealthy region has a next step. It has a lag only if its position is meaningful.
 func TestRegionsNext(t *testing.T) {
 	held := func(t *testing.T, s *Situation) {
 		s.State = s.State.withRegion("b", func(r *RegionState) { r.Held = true })
@@ -134,7 +135,7 @@ func TestRegionsNext(t *testing.T) {
 	}
 }
 
-// The summary names the way by which a region can become primary, where there is one.
+// The summary says how a region can become primary, if it can.
 func TestExplainNamesTheWay(t *testing.T) {
 	for _, c := range []struct {
 		name, region string

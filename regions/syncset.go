@@ -5,8 +5,8 @@ import (
 	"strconv"
 )
 
-// sync moves the sync set. The order of its moves is what keeps an acknowledged write from resting on somebody whom a
-// failover does not ask: the set is always at least what the primary may be waiting for.
+// sync moves the sync set. The order of the moves ensures that the set always includes every standby that the primary
+// may wait for. So no acknowledged write depends on a standby that a failover does not ask.
 func (s State) sync(c Command, ch *SyncChange) (State, *RefusedError) {
 	switch {
 	case s.Operation != nil:
@@ -68,7 +68,8 @@ func (s State) grow(id ID) (State, *RefusedError) {
 	case r.Rebuild:
 		return s, refuse(RuleLineage, "the database of %s has to be copied anew first", id)
 	case r.Held && slices.ContainsFunc(s.Sync, func(other ID) bool { return other != id }):
-		// It must not be ahead of one that could become primary. Where there is no other, it is better than nobody.
+		// A held region must not get ahead of one that could become primary. If there is no other, it is better than
+		// nobody.
 		return s, refuse(RuleHeld, "%s was failed over from, and confirms writes only where nobody else does", id)
 	}
 	s.Sync = with(s.Sync, id)

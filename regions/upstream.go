@@ -7,9 +7,9 @@ type Upstream struct {
 	System   string `json:"system"` // PostgreSQL's system identifier
 	Epoch    uint64 `json:"epoch"`  // of the control row; 0 with an empty Lineage where there is none
 	Timeline uint32 `json:"timeline"`
-	// History is PostgreSQL's file of the timelines before that one; empty for the first.
+	// History is PostgreSQL's history file of the earlier timelines. It is empty on the first timeline.
 	History string `json:"history"`
-	// Received is until where it received the log before it was promoted; 0 where it does not know that any more.
+	// Received is how far it had received WAL before its promotion. It is 0 if the server no longer knows.
 	Received LSN `json:"received"`
 	// Lineage tells how each epoch began.
 	Lineage map[uint64]Beginning `json:"lineage"`
@@ -23,12 +23,13 @@ type Beginning struct {
 	At  string `json:"at"`
 }
 
-// Introducer is a Database whose standbys need not ask the primary's server themselves. Over a slow link a standby that
-// does so takes some ten round trips before it begins to stream, and every write waits for that.
+// Introducer is a Database that can follow a primary without querying it first. Those queries take about ten round
+// trips before streaming begins. The link may be slow, and every write waits meanwhile.
 type Introducer interface {
-	// FollowKnown is Follow of a primary that has described itself when it was promoted.
+	// FollowKnown is like Follow, but takes the description that the primary gave at its promotion.
 	FollowKnown(ctx context.Context, o Order, primary ID, fork LSN, u Upstream) (DatabaseStatus, error)
-	// LineUp has a standby leave the primary for another standby, which is to become the next one. From then on it confirms no write
-	// of that primary's, as after Detach, but its position goes on to where that standby's is. It may not stream yet when this returns.
+	// LineUp makes a standby leave the primary and follow the standby that will be promoted. As after Detach, it then
+	// confirms no write of the old primary. But its position still advances to that of its new upstream. It may not
+	// stream yet when LineUp returns.
 	LineUp(ctx context.Context, o Order, behind ID) (DatabaseStatus, error)
 }

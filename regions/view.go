@@ -10,10 +10,10 @@ import (
 	"github.com/shortline/shortline/geo"
 )
 
-// Health is what a node says of itself.
+// Health is the condition that a node reports.
 type Health string
 
-// The kinds of health. Only Healthy nodes are given to clients while there is one.
+// The kinds of health. Clients are sent only to Healthy nodes, if there are any.
 const (
 	Healthy   Health = "healthy"
 	Starting  Health = "starting" // it has no snapshot yet
@@ -21,7 +21,7 @@ const (
 	Stopping  Health = "stopping"
 )
 
-// NodeStatus is what a node tells the others of itself.
+// NodeStatus is what a node reports to the others.
 type NodeStatus struct {
 	Name   string // unique in the deployment
 	Region ID
@@ -36,24 +36,24 @@ type NodeStatus struct {
 	Version string
 
 	Load     float64 // requests a second
-	Capacity float64 // the same that it is meant to bear; 0: not set
+	Capacity float64 // requests a second that it is meant to handle; 0: not set
 	Spill    float64 // share of the clients nearest to its region that should go elsewhere, see Spill
 
 	Writes   bool          // its region takes writes, as far as it knows
 	Lag      time.Duration // how far its memory may be behind the primary
-	Epoch    uint64        // that its memory has come to
-	Position LSN           // that its memory has come to
+	Epoch    uint64        // that its memory has reached
+	Position LSN           // that its memory has reached
 
-	Uncached float64 // part of its region's cache of details that is missing
+	Uncached float64 // the missing share of its region's cache of store details
 }
 
 // Node is one node as it is known here.
 type Node struct {
 	NodeStatus
 	Alive    bool          // as far as gossip knows
-	Flapping bool          // it came and went so often lately that it is not trusted yet
-	Silent   bool          // it is alive but has not told of itself for long
-	Heard    time.Time     // when it last told of itself
+	Flapping bool          // it came and went too often lately, and is not trusted yet
+	Silent   bool          // it is alive but has not reported for a long time
+	Heard    time.Time     // when it last reported
 	RTT      time.Duration // estimated round trip from this node; 0: not known
 	Skew     time.Duration // how far its clock is ahead of this node's
 }
@@ -61,24 +61,24 @@ type Node struct {
 // Ready tells whether clients may be sent to the node.
 func (n *Node) Ready() bool { return n.Alive && !n.Flapping && !n.Silent && n.Health == Healthy }
 
-// Place is one region as its nodes and the control plane make it.
+// Place is one region, as its nodes and the control plane describe it.
 type Place struct {
 	ID      ID
 	Point   geo.Point
-	State   RegionState // what the control plane says of it; zero where there is none
+	State   RegionState // from the control plane; zero without one
 	Primary bool
 	Nodes   []Node // by name
 	Ready   int    // how many of them clients may be sent to
-	// Load is the part of the capacity of the nodes alive that is in use; 0 where no capacity is set.
+	// Load is the used share of the ready nodes' capacity. It is 0 if no capacity is set.
 	Load     float64
-	Capacity float64 // requests a second, of the nodes alive
+	Capacity float64 // requests a second, of the ready nodes
 	Spill    float64
-	RTT      time.Duration // the median of its nodes' that is known; 0: not known
-	Lag      time.Duration // the least of its ready nodes'
+	RTT      time.Duration // the median of its nodes' known round trips; 0: not known
+	Lag      time.Duration // the smallest lag among its ready nodes
 }
 
-// View is what one node knows of all regions at one moment: a hint, never the authority on who writes. It is not changed
-// once it is made and may be read by anybody.
+// View is what one node knows of all regions at one moment. It is a hint and never decides who writes. It is immutable,
+// so any goroutine may read it.
 type View struct {
 	Self   string // the node whose view it is
 	Region ID     // and its region
@@ -87,8 +87,8 @@ type View struct {
 	Places []Place // by ID
 }
 
-// NewView puts together what is known. state is what the control plane agreed on, nil where there is none, or nothing is known of it
-// yet. It takes over nodes.
+// NewView builds a view, and takes ownership of nodes. state is the control plane's state. It is nil if there is no
+// control plane, or if its state is not known yet.
 func NewView(self string, region ID, nodes []Node, state *State, now time.Time) *View {
 	slices.SortFunc(nodes, func(a, b Node) int {
 		return cmp.Or(cmp.Compare(a.Region, b.Region), cmp.Compare(a.Name, b.Name))
@@ -108,7 +108,7 @@ func NewView(self string, region ID, nodes []Node, state *State, now time.Time) 
 	}
 	for id, r := range state.Regions {
 		if i := slices.IndexFunc(v.Places, func(p Place) bool { return p.ID == id }); i >= 0 {
-			v.Places[i].Point = r.Point // one authority on where it is
+			v.Places[i].Point = r.Point // the control plane decides where a region is
 			continue
 		}
 		v.Places = append(v.Places, Place{ID: id, Point: r.Point, State: r, Primary: state.Primary == id})
@@ -173,8 +173,8 @@ func (v *View) Place(id ID) *Place {
 	return &v.Places[i]
 }
 
-// Primary tells which region takes writes, by what the control plane agreed on or else by what nodes say. ok is false while there is none.
-// It is a hint: who acknowledges a write is decided under the lease.
+// Primary tells which region takes writes, according to the control plane or else the nodes. ok is false while there is
+// none. It is only a hint: the lease decides who acknowledges a write.
 func (v *View) Primary() (id ID, ok bool) {
 	for i := range v.Places {
 		if v.Places[i].Primary {
@@ -184,7 +184,8 @@ func (v *View) Primary() (id ID, ok bool) {
 	return "", false
 }
 
-// Advice is what to do about a region by what its nodes tell, "" for nothing. The control plane sees its database.
+// Advice tells the operator what to do about a region, based on its nodes' reports, or returns "". The control plane
+// covers its database.
 func (v *View) Advice(id ID) string {
 	p := v.Place(id)
 	if p == nil || p.State.Witness {
@@ -227,7 +228,8 @@ func (v *View) Listeners(id ID) []Node {
 	return append(ready, rest...)
 }
 
-// Headroom is how many requests a second the other regions could take before they are at limit of their capacity.
+// Headroom returns how many more requests a second the other regions could take. limit is the share of their capacity
+// that they may use.
 func (v *View) Headroom(id ID, limit float64) float64 {
 	var sum float64
 	for i := range v.Places {
@@ -257,14 +259,15 @@ func (v *View) Unready(id ID) (why string) {
 	return why
 }
 
-// RoomWithout tells how what a region bears would fit into the others. It is not known where one of them has no capacity set.
+// RoomWithout tells how a region's load would fit into the others. That is unknown if one of them has no capacity set.
 func (v *View) RoomWithout(id ID) Room {
 	leaving := v.Place(id)
 	if leaving == nil {
 		return Room{}
 	}
 	out := Room{Bears: leaving.Load * leaving.Capacity, Room: v.Headroom(id, SpillLimit)}
-	out.Known = leaving.Ready == 0 || leaving.Capacity > 0 // one that is down bears nothing: its clients are with the others already
+	// A region that is down has no load, because its clients have already moved.
+	out.Known = leaving.Ready == 0 || leaving.Capacity > 0
 	used, capacity := out.Bears, 0.0
 	for i := range v.Places {
 		if p := &v.Places[i]; p.ID != id && p.fault() == Fit {

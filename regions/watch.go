@@ -5,14 +5,14 @@ import (
 	"time"
 )
 
-// Watch turns what a controller sees from time to time into for how long it has been so. It has no clock: every call is
-// told the time since some fixed moment, which must not run backwards. It is not safe for concurrent use.
+// Watch turns a controller's periodic observations into durations. It has no clock. Every call gets the time since some
+// fixed moment, which must not run backwards. It is not safe for concurrent use.
 type Watch struct {
 	sights map[ID]*watched
 	led    mark
 	term   uint64
 	step   mark
-	doing  string // which step of which operation step dates
+	doing  string // the operation and step that the step field times
 }
 
 type watched struct {
@@ -21,13 +21,14 @@ type watched struct {
 	err                   string
 	silent, failing, away mark
 	steady, gone, ahead   mark
-	others                map[ID]LSN // what the others had before this answer, where it is that of a primary that takes no writes
+	others                map[ID]LSN // for a read-only primary: the others' positions before this response
 }
 
-// aheadFor is after how long a standby that has more of the log than a primary is taken to keep that: the primary writes a little by itself.
+// aheadFor is how long a standby must be ahead of the primary before it stays marked as ahead. The primary writes a
+// little WAL by itself, which could hide the gap.
 const aheadFor = time.Second
 
-// mark is since when something holds, if it does.
+// mark records whether a condition holds, and since when.
 type mark struct {
 	since time.Duration
 	on    bool
@@ -40,7 +41,7 @@ func (m *mark) set(on bool, now time.Duration) {
 	m.on = on
 }
 
-// age is at least 1 ns while it holds, so that 0 says that it does not.
+// age is at least 1 ns while the condition holds, so 0 means that it does not hold.
 func (m mark) age(now time.Duration) time.Duration {
 	if !m.on {
 		return 0
@@ -82,13 +83,13 @@ func (w *Watch) Leads(term uint64, leads bool, now time.Duration) {
 		w.led.on = false
 	}
 	if leads && !w.led.on {
-		w.sights = nil // what it saw in an earlier term says nothing of now
+		w.sights = nil // observations from an earlier term are stale
 	}
 	w.term = term
 	w.led.set(leads, now)
 }
 
-// Term is the one in which this controller last looked.
+// Term returns the raft term of the controller's latest observations.
 func (w *Watch) Term() uint64 { return w.term }
 
 // Situation puts together what is known. renewed is how long ago this controller applied the last renewal, in any term.
