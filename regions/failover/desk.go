@@ -12,7 +12,7 @@ import (
 	"github.com/shortline/shortline/regions"
 )
 
-// Paths at which the node that leads answers the others. They are on the control port.
+// Paths on the control port at which the leader answers other nodes.
 const (
 	verbPath     = "/failover/v1/verb"
 	clusterPath  = "/failover/v1/cluster"
@@ -20,19 +20,19 @@ const (
 	settingsPath = "/failover/v1/settings"
 )
 
-// Desk takes operators' verbs and questions at any node: it answers them itself where its controller leads, and else passes
-// them on, once, to the node that does.
+// Desk accepts operators' verbs and queries at any node. It answers them itself if this node is the leader. Otherwise
+// it forwards them to the leader, which does not forward them again.
 type Desk struct {
-	controller *Controller // nil where this node is no voter
+	controller *Controller // nil if this node is not a voter
 	control    interface{ State() regions.State }
-	// leader tells where the control port of the node that leads is, and its name. ok is false while that is not known.
+	// leader returns the leader's control address and name. ok is false while the leader is unknown.
 	leader func() (addr, name string, ok bool)
 	client *peer.Client
-	// leaderless is for how long a verb is tried while the leadership moves, as it does after each change of the primary.
+	// leaderless is how long a verb is retried while leadership moves. It moves after each change of the primary.
 	leaderless time.Duration
 }
 
-// NewDesk makes a Desk. controller is nil at a node that is no voter.
+// NewDesk makes a Desk. controller is nil at a node that is not a voter.
 func NewDesk(
 	controller *Controller, control interface{ State() regions.State }, leader func() (addr, name string, ok bool),
 	client *peer.Client,
@@ -73,10 +73,10 @@ func replied[T any](answer T, err error) (reply[T], error) {
 	return reply[T]{Answer: answer}, err
 }
 
-// askDeadline bounds a question that is passed on.
+// askDeadline bounds a forwarded request.
 const askDeadline = 8 * time.Second
 
-// pass asks the node that leads.
+// pass forwards a request to the leader.
 func pass[In, Out any](ctx context.Context, d *Desk, path string, in In) (Out, error) {
 	var out reply[Out]
 	addr, _, ok := d.leader()
@@ -117,7 +117,7 @@ func (d *Desk) Do(ctx context.Context, v regions.Verb) (out regions.Outcome, err
 		} else {
 			out, err = pass[regions.Verb, regions.Outcome](ctx, d, verbPath, v)
 		}
-		var why *regions.RefusedError // then nothing was done
+		var why *regions.RefusedError // a refusal means that nothing was done
 		if !errors.As(err, &why) || why.Rule != regions.RuleNoLeader || time.Now().After(end) ||
 			!sleep(ctx, 100*time.Millisecond) {
 			return out, err
@@ -125,7 +125,8 @@ func (d *Desk) Do(ctx context.Context, v regions.Verb) (out regions.Outcome, err
 	}
 }
 
-// Cluster implements edge.Operator. Where the leader cannot be asked it is what this node knows, and says so.
+// Cluster implements edge.Operator. If the leader is unreachable, it returns this node's knowledge, marked as
+// incomplete.
 func (d *Desk) Cluster(ctx context.Context) (regions.Cluster, error) {
 	if c := d.own(); c != nil {
 		return c.Cluster(), nil
@@ -168,7 +169,7 @@ func (d *Desk) History(context.Context) ([]regions.Entry, error) {
 	return d.control.State().History, nil
 }
 
-// leading hands an answer on if this node leads.
+// leading returns the answer, with an error if this node is not the leader.
 func (c *Controller) leading(answer regions.Cluster) (regions.Cluster, error) {
 	if !answer.Complete {
 		return answer, noLeader("this node does not lead the control plane")

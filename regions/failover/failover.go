@@ -1,9 +1,9 @@
-// Package failover carries out what regions.Decide decides: it looks at the databases, begins, resumes and ends changes of
-// the primary, and keeps the sync set and the standbys in order.
+// Package failover carries out the decisions of regions.Decide. It polls the databases. It begins, resumes and ends
+// moves of the primary. It maintains the sync set and the standbys.
 //
-// It promises that it may die at any moment: each step of an operation is idempotent or committed, so whichever controller
-// leads next goes on from what is agreed. It commands databases through regions.Database and the agreed state through
-// Control, and knows no raft, no SQL and no HTTP.
+// A controller may die at any moment. Each step of an operation is idempotent or committed, so the next leader
+// continues from the agreed state. A controller commands databases through regions.Database and changes the agreed
+// state through Control. It knows no raft, SQL or HTTP.
 package failover
 
 import (
@@ -23,17 +23,18 @@ import (
 
 // Control is the control plane as a controller needs it.
 type Control interface {
-	// State is what is agreed upon, as far as it is applied here.
+	// State returns the agreed state, as far as it is applied here.
 	State() regions.State
 	// Changed returns a channel that is closed at the next change of State.
 	Changed() <-chan struct{}
-	// ProposeIn returns nil once the command is applied here; a *regions.RefusedError where it was refused, as it is with RuleNoLeader where
-	// this node does not lead in the term any more. With any other error it may or may not be applied, now or later.
+	// ProposeIn returns nil once the command is applied here. It returns a *regions.RefusedError if the command was
+	// refused. The rule is RuleNoLeader if this node no longer leads in that term. After any other error the command
+	// may or may not be applied, now or later.
 	ProposeIn(ctx context.Context, term uint64, c regions.Command) error
 	// Leading tells whether this node leads and has applied all that was committed before its term.
 	Leading() (term uint64, ok bool)
-	// Renewed is how long ago this node applied the last renewal of the lease by that node of the primary region, or by any for
-	// ""; since its own start where it has applied none.
+	// Renewed returns how long ago this node applied the last lease renewal from the given node of the primary region.
+	// "" means any node. Without a renewal it counts from this node's start.
 	Renewed(node string) time.Duration
 }
 
@@ -41,14 +42,14 @@ type Control interface {
 type Config struct {
 	Self   string // this node, for the history
 	Policy regions.Policy
-	// Probe is how often each database is looked at (250 ms), Call how long an answer may take (1 s), Command how long a command
-	// other than a promotion may take (3 s), Promote how long that may (15 s).
+	// Probe is how often each database is polled (250 ms). The others are timeouts: Call for a status request (1 s),
+	// Promote for a promotion (15 s), and Command for other commands (3 s).
 	Probe, Call, Command, Promote time.Duration
-	// Poll is how often something is looked at that is about to happen (5 ms).
+	// Poll is the polling interval while a change is expected at any moment (5 ms).
 	Poll time.Duration
-	// Follow is how long an operation waits in its end for a standby that confirms writes (5 s).
+	// Follow is how long an operation's last step waits for a standby that confirms writes (5 s).
 	Follow time.Duration
-	// Practice is when to switch over for practice, in the five fields of cron, UTC; "": never.
+	// Practice is the schedule of practice switchovers, as five cron fields in UTC. "" means never.
 	Practice string
 }
 
@@ -65,18 +66,19 @@ func (c *Config) defaults() {
 // Deps are what a Controller works with. Control and Database are required.
 type Deps struct {
 	Control Control
-	// Database returns the database of a region, which is asked for again and again.
+	// Database returns a region's database. It is called for every request.
 	Database func(regions.ID, regions.RegionState) regions.Database
-	// Room tells how what a region bears now would fit into the others; nil: it is never known.
+	// Room tells how a region's current load would fit into the others. If Room is nil, that is never known.
 	Room func(regions.ID) regions.Room
-	// Unready tells why no node of a region could take writes, or ""; nil: it is never known. It bars a switchover only.
+	// Unready tells why no node of a region could take writes, or returns "". That bars only a switchover. If Unready
+	// is nil, it is never known.
 	Unready func(regions.ID) string
 	Log     *slog.Logger
 	Metrics prometheus.Registerer
-	Now     func() time.Time // time of day
+	Now     func() time.Time // the wall clock
 }
 
-// Controller watches over the primary while its node leads the control plane. Several may run, one acts.
+// Controller watches the primary while its node leads the control plane. Several may run, but only one acts.
 type Controller struct {
 	cfg  Config
 	deps Deps
@@ -87,20 +89,20 @@ type Controller struct {
 
 	mu      sync.Mutex
 	watch   regions.Watch            // guarded by mu
-	asking  map[regions.ID]bool      // guarded by mu: a question is under way
+	asking  map[regions.ID]bool      // guarded by mu: a status request is in flight
 	calling map[regions.ID]bool      // guarded by mu: it is being told to follow
-	out     map[regions.ID]time.Time // guarded by mu: until when it stays out of the sync set, as it is copied anew
-	blocked []*regions.RefusedError  // guarded by mu: what bars the failover that is wanted
+	out     map[regions.ID]time.Time // guarded by mu: until when a rebuild keeps it out of the sync set
+	blocked []*regions.RefusedError  // guarded by mu: the rules that bar a needed failover
 
 	began       began  // guarded by mu
 	checkpoints uint64 // guarded by mu: the epoch of the last checkpoint
-	lining      bool   // guarded by mu: standbys line up for a switchover that is about to begin, so that nobody may call them back
+	lining      bool   // guarded by mu: standbys are lining up for a switchover and must not be called back
 
 	// Only the loop touches these.
 	retry   map[regions.ID]time.Time // when a region may next be told to follow
 	said    string
 	follows sync.WaitGroup // databases that are being told to follow
-	named   named          // the target that has its standbys named already
+	named   named          // the target that already knows its standbys' names
 	led     uint64         // the epoch whose primary the others were told to follow
 }
 
@@ -110,7 +112,7 @@ type began struct {
 	at    time.Time
 }
 
-// named is a target whose own answer, after it was detached, has shown that its standbys are named as they will be committed.
+// named is a detached target whose own response showed that it has the standby names that will be committed.
 type named struct {
 	epoch  uint64
 	target regions.ID
@@ -167,7 +169,7 @@ func (c *Controller) Run(ctx context.Context) error {
 	return nil
 }
 
-// ask looks at each database that is not being looked at, without waiting for the answers.
+// ask polls each database that has no request in flight. It does not wait for the responses.
 func (c *Controller) ask(ctx context.Context, probes *sync.WaitGroup) {
 	s := c.deps.Control.State()
 	c.mu.Lock()
@@ -214,7 +216,7 @@ func (c *Controller) Situation() regions.Situation {
 	return sit
 }
 
-// turn decides and acts once. It returns true where something was done and the next thing should be looked for at once.
+// turn decides and acts once. It returns true if it did something, and the next turn should follow at once.
 func (c *Controller) turn(ctx context.Context) bool {
 	sit := c.Situation()
 	a := regions.Decide(sit, c.cfg.Policy, c.deps.Now())
@@ -264,7 +266,7 @@ func (c *Controller) say(a regions.Action) {
 	}
 }
 
-// errNotYet says that an action has to wait for something that is not under this controller's hand.
+// errNotYet means that an action must wait for something outside the controller's control.
 var errNotYet = errors.New("not yet")
 
 // act does one thing.
@@ -286,8 +288,9 @@ func (c *Controller) act(ctx context.Context, s regions.Situation, a regions.Act
 	return c.tend(ctx, s, a)
 }
 
-// begin commits an intent, and notes when. A switchover's target is given its standbys before, which then costs no pause. A region that an
-// operator has named for a failover gets what others have more of the log, or the failover does not begin.
+// begin commits an intent and notes the time. A switchover's target gets its standbys' names first, so that this adds
+// nothing to the pause. A failover target that an operator named first gets the WAL that only others have. If it
+// cannot, the failover begins only with AllowLoss.
 func (c *Controller) begin(ctx context.Context, cmd regions.Command) error {
 	if in := cmd.Intent; in.Kind == regions.Switchover {
 		if !c.setLining(true) {
@@ -308,7 +311,7 @@ func (c *Controller) begin(ctx context.Context, cmd regions.Command) error {
 		}
 	}
 	at := time.Now()
-	if why := c.Situation().Stopped(c.cfg.Policy); why != nil { // the pause began before
+	if why := c.Situation().Stopped(c.cfg.Policy); why != nil { // the pause began earlier
 		cmd.Intent.WaitedMS = 1000 * why.ForS
 		at = at.Add(-time.Duration(why.ForS * float64(time.Second)))
 	}
@@ -321,7 +324,7 @@ func (c *Controller) begin(ctx context.Context, cmd regions.Command) error {
 	return nil
 }
 
-// pause is for how long an operation has been stopping writes.
+// pause returns how long an operation has paused writes.
 func (c *Controller) pause(op *regions.Operation) time.Duration {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -331,8 +334,9 @@ func (c *Controller) pause(op *regions.Operation) time.Duration {
 	return c.deps.Now().Sub(op.Since())
 }
 
-// propose commits a command in this controller's name, unless it has another, in the term in which it was decided: a controller that stood still
-// and does not know yet that it was replaced must not have its decision taken by the one that replaced it.
+// propose commits a command in the raft term in which it was decided. A frozen controller may wake up without knowing
+// that it was replaced, and its successor must not accept its decision. The command's author defaults to this
+// controller.
 func (c *Controller) propose(ctx context.Context, cmd regions.Command) error {
 	c.mu.Lock()
 	term := c.watch.Term()
@@ -344,8 +348,8 @@ func (c *Controller) propose(ctx context.Context, cmd regions.Command) error {
 	return c.deps.Control.ProposeIn(ctx, term, cmd)
 }
 
-// commander returns a region's database and what commands to it have to carry. The error says that this node does not lead
-// any more, so that its commands should not be given.
+// commander returns a region's database and the order for commands to it. It fails if this node is no longer the
+// leader, because the node must then send no commands.
 func (c *Controller) commander(id regions.ID) (regions.Database, regions.Order, error) {
 	term, leads := c.deps.Control.Leading()
 	if !leads {
@@ -359,7 +363,7 @@ func (c *Controller) commander(id regions.ID) (regions.Database, regions.Order, 
 	return c.deps.Database(id, r), s.Order(term), nil
 }
 
-// command gives one command to a region's database, with its deadline, and takes the answer for a look at it.
+// command sends one command to a region's database, with a deadline. It records the response as an observation.
 func (c *Controller) command(
 	ctx context.Context, id regions.ID, what string,
 	do func(context.Context, regions.Database, regions.Order) (regions.DatabaseStatus, error),
@@ -378,7 +382,7 @@ func (c *Controller) command(
 	return st, nil
 }
 
-// sleep waits, and returns false where the context ended before.
+// sleep waits for d. It returns false if the context ends first.
 func sleep(ctx context.Context, d time.Duration) bool {
 	t := time.NewTimer(d)
 	defer t.Stop()

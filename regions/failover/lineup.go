@@ -8,9 +8,9 @@ import (
 	"github.com/shortline/shortline/regions"
 )
 
-// lineUpAhead has the other standbys of a switchover line up behind its target before it begins. When that is promoted they are told over the
-// connection that they have; one made then takes some eight round trips, for which every write waits. Who does not line up is detached later.
-// The target alone confirms writes meanwhile.
+// lineUpAhead lines up the other standbys behind a switchover's target, before the switchover begins. They then learn
+// of the promotion over their open connection. A new connection would take about eight round trips, and every write
+// would wait for it. Standbys that do not line up are detached later. Only the target confirms writes meanwhile.
 func (c *Controller) lineUpAhead(ctx context.Context, in *regions.Intent) {
 	others := slices.DeleteFunc(slices.Clone(in.Members), func(id regions.ID) bool { return id == in.To })
 	lined := c.lineUp(ctx, others, in.To)
@@ -36,7 +36,7 @@ func (c *Controller) lineUpAhead(ctx context.Context, in *regions.Intent) {
 	})
 }
 
-// lineUp has standbys line up behind another one, and returns the status of those that do.
+// lineUp lines up standbys behind another one, and returns the status of those that succeed.
 func (c *Controller) lineUp(
 	ctx context.Context, ids []regions.ID, behind regions.ID,
 ) map[regions.ID]regions.DatabaseStatus {
@@ -49,7 +49,7 @@ func (c *Controller) lineUp(
 		})
 }
 
-// setLining says whether standbys are lining up for a switchover. It returns false where that was so already.
+// setLining records whether standbys are lining up for a switchover. It returns false if that changes nothing.
 func (c *Controller) setLining(on bool) (changed bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -8,7 +8,8 @@ import (
 	"github.com/shortline/shortline/regions"
 )
 
-// metrics of a controller. All are 0 at a node that does not lead; package control tells the agreed state, at every node.
+// metrics are a controller's metrics. All are 0 except at the leader. Package control reports the agreed state at every
+// node.
 type metrics struct {
 	failures   prometheus.Counter
 	operations *prometheus.CounterVec

@@ -13,14 +13,14 @@ import (
 	"github.com/shortline/shortline/regions"
 )
 
-// fault is one thing that goes wrong, or one that people ask for, and what mends it.
+// fault is a failure or an operator's request, with its repair.
 type fault struct {
 	name    string
 	cfg     worldConfig
 	begin   func(*world)
-	mend    func(*world)  // nil: nothing has to be mended
+	mend    func(*world)  // nil: nothing needs repair
 	mendIn  time.Duration // after begin
-	primary regions.ID    // who has to be primary in the end, "" for anybody
+	primary regions.ID    // the expected primary at the end, "" for any
 }
 
 func region(id regions.ID, change func(w *world, id regions.ID)) func(*world) {
@@ -48,7 +48,7 @@ func revive(w *world, id regions.ID) {
 	d.up = true
 }
 
-// putBack has a database go on from an older copy of its own.
+// putBack restores a database from an older copy of itself.
 func putBack(w *world, id regions.ID) {
 	d := w.dbs[id]
 	d.log = slices.Clone(d.log[:(len(d.log)+1)/2])
@@ -71,7 +71,7 @@ func leaderStands(w *world) {
 
 func heal(w *world, _ regions.ID) { clear(w.cut) }
 
-// ask gives an operator's verb to whoever leads, again and again until it is accepted or refused by a rule.
+// ask sends an operator's verb to the leader. It retries until the verb is accepted, or a rule refuses it.
 func ask(v regions.Verb) func(*world) {
 	return func(w *world) {
 		w.wg.Go(func() {
@@ -129,20 +129,20 @@ func once(id regions.ID, role regions.Role, do func(*world)) func(*world) {
 	}
 }
 
-// bothSick leaves one that becomes primary and one that never follows it.
+// bothSick leaves one standby that becomes primary, and one that never follows it.
 var bothSick = both(region("b", sicken), region("c", sicken), region("a", die))
 
-// rebuildB has a standby copied anew, and the primary region die before the copy is there.
+// rebuildB rebuilds a standby, and kills the primary region before the copy is complete.
 var rebuildB = both(ask(regions.Verb{Verb: regions.VerbRebuild, Region: "b", By: "operator"}),
 	once("b", regions.RoleRejoin, region("a", die)))
 
-// failoverTo is the way of an operator who has paused the automation and comes some time after the primary region died.
+// failoverTo plays an operator who paused the automation, and fails over some time after the primary region died.
 func failoverTo(id regions.ID) func(*world) {
 	return both(ask(regions.Verb{Verb: regions.VerbPause, By: "operator"}), later(time.Second, region("a", die)),
 		later(8*time.Second, ask(regions.Verb{Verb: regions.VerbFailover, To: id, By: "operator"})))
 }
 
-// primaryPutBack is a primary that has forgotten the newest writes, and that answers.
+// primaryPutBack is a primary that has lost its newest writes but still answers.
 var primaryPutBack = fault{name: "the primary is put back to an older copy",
 	begin: both(func(w *world) { w.rest(12 * time.Second) }, region("a", putBack))}
 
@@ -159,7 +159,8 @@ var faults = []fault{
 		mendIn: 12 * time.Second},
 	{name: "the control link of the primary is cut, its standbys stream",
 		begin: region("a", func(w *world, id regions.ID) {
-			// Only what goes to the leader and the nodes is cut: replicate asks for the link between databases, so it stays for c.
+			// Cut only the links to the leader and the nodes. replicate checks the link between databases, which stays
+			// up for c.
 			w.cut["a>"+string(w.leader)] = true
 		}), mend: region("a", heal), mendIn: 10 * time.Second},
 	primaryPutBack,
@@ -197,7 +198,7 @@ var faults = []fault{
 		begin: ask(switchToB), primary: "b"},
 }
 
-// result is what became of a run.
+// result is the outcome of a run.
 type result struct {
 	calls  int
 	trace  []string
@@ -206,7 +207,7 @@ type result struct {
 	pause  time.Duration // the longest time without an acknowledgement
 }
 
-// play runs one fault, with the controller dying at the kill-th call where that is not 0.
+// play runs one fault. Unless kill is 0, the controller dies at the call with that number.
 func play(t *testing.T, f fault, kill int, after bool, who victim) result {
 	var res result
 	synctest.Test(t, func(t *testing.T) {
@@ -245,7 +246,7 @@ func play(t *testing.T, f fault, kill int, after bool, who victim) result {
 	return res
 }
 
-// settled waits until a primary acknowledges writes, nothing is under way, and that is so for a while.
+// settled waits until a primary has acknowledged writes for a while, with no operation running.
 func (w *world) settled(limit, still time.Duration) bool {
 	good := time.Duration(0)
 	for waited := time.Duration(0); waited < limit; waited += 100 * time.Millisecond {
@@ -255,7 +256,7 @@ func (w *world) settled(limit, still time.Duration) bool {
 			w.state.Operation == nil &&
 			w.acks[len(w.acks)-1].epoch == w.state.PrimaryEpoch && (w.state.Durability.Mode == regions.Quorum ||
 			w.onlyOneLocked()) && slices.Equal(w.state.Names, w.state.Sync)
-		for _, s := range w.still { // who stands still is yet to go on
+		for _, s := range w.still { // a frozen node has yet to resume
 			ok = ok && time.Since(s.until) > outdated
 		}
 		w.mu.Unlock()
@@ -280,7 +281,7 @@ func (w *world) onlyOneLocked() bool {
 	return n == 1
 }
 
-// judgeLocked holds the promises against what happened.
+// judgeLocked checks the promises against what happened.
 func (w *world) judgeLocked() []string {
 	var all []string
 	have := map[uint64]bool{}
@@ -312,8 +313,9 @@ func (w *world) judgeLocked() []string {
 	return slices.Compact(all)
 }
 
-// TestControllerDiesAnywhere plays every fault, and then again with the controller, its region, or the database that it
-// speaks to dying before and after each of its calls, and with the controller standing still there for 10 s.
+// TestControllerDiesAnywhere plays every fault. It then repeats the fault with a crash before and after each of the
+// controller's calls. The victim is the controller, its region, or the called database. It also freezes the controller
+// for 10 s at those points.
 func TestControllerDiesAnywhere(t *testing.T) {
 	for _, f := range faults {
 		t.Run(f.name, func(t *testing.T) {
@@ -330,7 +332,7 @@ func TestControllerDiesAnywhere(t *testing.T) {
 						}[who]
 						if (who != controllerDies && after || kill%every != 0) &&
 							os.Getenv("SHORTLINE_TEST_LONG") != "1" {
-							continue // a part of them does for everyday
+							continue // a sample is enough for everyday runs
 						}
 						if !t.Failed() {
 							report(t, fmt.Sprintf("%s, call %d, after: %v, victim %d", f.name, kill, after, who),
@@ -355,11 +357,11 @@ func report(t *testing.T, name string, r result) {
 // slowC is a third region that is behind, so that some acknowledged writes are at b alone.
 var slowC = map[regions.ID]time.Duration{"c": 300 * time.Millisecond}
 
-// hard are faults in which a safeguard that is missing shows.
+// hard are the faults that expose a missing safeguard.
 var hard = map[string]fault{
 	"killed": {begin: region("a", die), mend: region("a", revive), mendIn: 15 * time.Second},
-	// The control plane is cut off from the primary's nodes, its standbys are not.
-	// Standbys that line up confirm nothing to the old primary, which is a fence of its own.
+	// The primary's nodes are cut off from the control plane, but its standbys stream. Standbys do not line up here:
+	// they would confirm nothing to the old primary, which is a fence of its own.
 	"control cut": {cfg: worldConfig{promote: 300 * time.Millisecond, apart: true}, begin: func(w *world) {
 		w.mu.Lock()
 		defer w.mu.Unlock()
@@ -370,7 +372,8 @@ var hard = map[string]fault{
 			later(6*time.Second, region("a", func(w *world, id regions.ID) { w.alive[id] = true }))),
 		mend: region("a", revive), mendIn: 30 * time.Second},
 	"leader stands": {begin: leaderStands, primary: "a"},
-	// The third region's database never hears of the new primary, which dies; it comes back, and so does a majority of voters.
+	// The third region's database never hears of the new primary, which dies; it comes back, and so does a majority of
+	// voters.
 	"two lineages": {cfg: worldConfig{slow: slowC, apart: true},
 		begin: both(region("a", die), once("b", regions.RolePrimary, region("c", dbDies)),
 			later(8*time.Second, both(ask(regions.Verb{Verb: regions.VerbAck, By: "operator"}),
@@ -380,12 +383,12 @@ var hard = map[string]fault{
 		mend: both(region("b", revive), region("a", revive)), mendIn: 40 * time.Second},
 }
 
-// TestMutants switches safeguards off: the same judge has to find out. Without, the same faults do no harm.
+// TestMutants disables safeguards, and the same checks must notice. With the safeguards, the same faults do no harm.
 func TestMutants(t *testing.T) {
-	const agreed = `propose target"` // what else is done meanwhile comes before it or after it
+	const agreed = `propose target"` // concurrent calls may come before or after it
 	for _, test := range []struct {
 		name, fault string
-		kills       string // at the first call that says this, who dies
+		kills       string // the victim dies at the first call that contains this
 		who         victim
 		mutate      func(*worldConfig)
 		finds       string
@@ -402,7 +405,7 @@ func TestMutants(t *testing.T) {
 			func(c *worldConfig) { c.noLineage = true }, "lost"},
 		{"an old leader's decision is taken over", "leader stands", "", controllerDies,
 			func(c *worldConfig) { c.forwards = true }, "is primary, not a"},
-		// Either fence alone holds.
+		// Either fence alone is enough.
 		{"the lease's fence off", "control cut", "promote", controllerDies, func(c *worldConfig) { c.noGate = true },
 			""},
 		{"the database's fence off", "control cut", "promote", controllerDies,
@@ -428,14 +431,15 @@ func TestMutants(t *testing.T) {
 	}
 }
 
-// TestAPrimaryThatForgotIsReplaced holds that it acknowledges nothing more, also where its failover is cut off: the old primary of others would then go on.
+// TestAPrimaryThatForgotIsReplaced checks that a primary with lost WAL acknowledges nothing more. That must hold even
+// if the failover is interrupted, when any other old primary would continue.
 func TestAPrimaryThatForgotIsReplaced(t *testing.T) {
 	report(t, "alone", play(t, primaryPutBack, 0, false, controllerDies))
 	report(t, "the controller's region dies after the intent", play(t, primaryPutBack, 1, true, regionDies))
 }
 
-// TestASickStandbyHoldsUpNobody holds that writes are confirmed again once any region can, by itself where the old primary is all there is, and
-// that a drain ends meanwhile.
+// TestASickStandbyHoldsUpNobody checks that writes are confirmed again as soon as any region can confirm them. That
+// needs no operator, even if only the old primary is left. A drain also completes meanwhile.
 func TestASickStandbyHoldsUpNobody(t *testing.T) {
 	undrain := later(20*time.Second, ask(regions.Verb{Verb: regions.VerbUndrain, Region: "a", By: "operator"}))
 	for _, f := range []fault{
@@ -458,7 +462,8 @@ func TestASickStandbyHoldsUpNobody(t *testing.T) {
 	}
 }
 
-// TestRebuild holds that a standby which is being copied anew is not needed for a failover: the others have all acknowledged writes.
+// TestRebuild checks that a failover does not need a standby that is being rebuilt. The others have all acknowledged
+// writes.
 func TestRebuild(t *testing.T) {
 	report(t, "the primary region dies for good",
 		play(t, fault{begin: rebuildB, primary: "c"}, 0, false, controllerDies))

@@ -6,7 +6,7 @@ import (
 	"github.com/shortline/shortline/internal/mutants"
 )
 
-// TestMutantsOfSource breaks the source; TestMutants has those that a double can be.
+// TestMutantsOfSource breaks the source code. TestMutants has the mutants that a test double can simulate.
 func TestMutantsOfSource(t *testing.T) {
 	edit := func(file, text, broken string) []mutants.Edit {
 		return []mutants.Edit{{File: file, Text: text, Broken: broken}}

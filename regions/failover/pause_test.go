@@ -7,7 +7,7 @@ import (
 	"github.com/shortline/shortline/regions"
 )
 
-// The history tells for how long no write was acknowledged, and not for how long the failover took.
+// The history reports how long no write was acknowledged, not how long the failover took.
 func TestHistoryTellsTheWholePause(t *testing.T) {
 	paused := ask(regions.Verb{Verb: regions.VerbPause, By: "operator"})
 	byHand := later(30*time.Second, ask(regions.Verb{Verb: regions.VerbFailover, To: "b", By: "operator"}))

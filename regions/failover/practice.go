@@ -9,7 +9,7 @@ import (
 	"github.com/shortline/shortline/regions"
 )
 
-// schedule reads a cron expression; nil for "".
+// schedule parses a cron expression. It returns nil for "".
 func schedule(text string) (cron.Schedule, error) {
 	if text == "" {
 		return nil, nil
@@ -21,8 +21,8 @@ func schedule(text string) (cron.Schedule, error) {
 	return s, nil
 }
 
-// practise switches over when it is time, where nothing speaks against it: to the region that answers and is least behind.
-// The pause is in the history as that of any other. It happens at the node that leads then.
+// practise starts a switchover at each scheduled time, if this node is the leader then and no rule bars it. The target
+// is the responsive region with the least lag. The history records the pause like any other.
 func (c *Controller) practise(ctx context.Context) {
 	s, err := schedule(c.cfg.Practice)
 	if err != nil || s == nil {

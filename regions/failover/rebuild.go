@@ -10,8 +10,8 @@ import (
 	"github.com/shortline/shortline/regions"
 )
 
-// rebuild has a standby's database copied anew. The region leaves the sync set first: from then on the others have
-// every acknowledged write, and a failover does not have to ask a database that is not there.
+// rebuild copies a standby's database afresh. The region leaves the sync set first. The others then have every
+// acknowledged write, so a failover does not need the missing database.
 func (c *Controller) rebuild(ctx context.Context, v regions.Verb) error {
 	id, s := v.Region, c.deps.Control.State()
 	c.keepOut(id, time.Minute)
@@ -19,8 +19,8 @@ func (c *Controller) rebuild(ctx context.Context, v regions.Verb) error {
 		c.keepOut(id, 0)
 		return err
 	}
-	_, err := c.command(ctx, id,
-		"rebuild", func(ctx context.Context, db regions.Database, o regions.Order) (regions.DatabaseStatus, error) {
+	_, err := c.command(ctx, id, "rebuild",
+		func(ctx context.Context, db regions.Database, o regions.Order) (regions.DatabaseStatus, error) {
 			in, ok := db.(regions.Rebuilder)
 			switch {
 			case o.Epoch != s.Epoch: // it may be primary by now
@@ -41,7 +41,7 @@ func (c *Controller) rebuild(ctx context.Context, v regions.Verb) error {
 		}
 		return err
 	}
-	c.keepOut(id, c.cfg.Call) // until what was asked before is answered
+	c.keepOut(id, c.cfg.Call) // until earlier status requests have returned
 	if err := c.propose(ctx, regions.Command{
 		By: v.By, Why: v.Reason, Remark: &regions.Remark{Event: string(v.Verb), Region: id},
 	}); err != nil {
@@ -50,7 +50,7 @@ func (c *Controller) rebuild(ctx context.Context, v regions.Verb) error {
 	return nil
 }
 
-// keepOut has a region leave the sync set and stay out of it for a time; 0 ends that.
+// keepOut makes a region leave the sync set and stay out for a time. 0 lets it back in.
 func (c *Controller) keepOut(id regions.ID, for_ time.Duration) {
 	c.mu.Lock()
 	c.out[id] = time.Now().Add(for_)

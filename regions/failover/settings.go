@@ -12,8 +12,8 @@ import (
 	"github.com/shortline/shortline/regions"
 )
 
-// Settings does the next thing that a change of PostgreSQL's settings takes, at the node that leads. Whoever asks for the same until nothing was
-// done has brought it to its end: it may be asked again at any time, also at the next leader.
+// Settings performs the next step of a change to PostgreSQL's settings. It runs at the leader. The caller repeats the
+// same request until no step is left. A repeat is safe at any time, also at the next leader.
 func (c *Controller) Settings(ctx context.Context, change regions.SettingsChange) (regions.SettingsAnswer, error) {
 	if _, leads := c.deps.Control.Leading(); !leads {
 		return regions.SettingsAnswer{}, noLeader("this node does not lead the control plane")
@@ -60,13 +60,13 @@ func (c *Controller) configure(ctx context.Context, step regions.SettingsStep) e
 	}
 	if step.Region == c.deps.Control.State().Primary {
 		short, cancel := context.WithTimeout(ctx, c.cfg.Command/2)
-		_ = db.Checkpoint(short, order) // its stop is quicker then
+		_ = db.Checkpoint(short, order) // makes the shutdown faster
 		cancel()
 	}
 	return server.Restart(ctx, order)
 }
 
-// serverSettings asks every region's server. One that is drained and silent was taken away.
+// serverSettings queries every region's server. A server that is drained and silent counts as removed.
 func (c *Controller) serverSettings(ctx context.Context) []regions.ServerSettings {
 	ctx, cancel := context.WithTimeout(ctx, c.cfg.Command)
 	defer cancel()

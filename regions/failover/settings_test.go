@@ -12,7 +12,7 @@ import (
 // restartTime is how long a server of the model is away when it is restarted.
 const restartTime = 2 * time.Second
 
-// Settings of the model are one: how many connections a server allows, which takes a restart.
+// Settings knows one setting in the model: the connection limit, which needs a restart.
 func (r *remote) Settings(
 	ctx context.Context, o regions.Order, change map[string]string,
 ) (all []regions.Setting, err error) {
@@ -49,8 +49,8 @@ func (r *remote) Restart(ctx context.Context, o regions.Order) error {
 	return err
 }
 
-// More connections in every region: at no time has the primary more than a standby, or would have after a crash, and writes go on while standbys are
-// restarted. The primary itself is restarted last.
+// The connection limit grows in every region. The primary never allows more than a standby, nor would it after a crash.
+// Writes continue while standbys restart. The primary restarts last.
 func TestSettingsOfEveryRegion(t *testing.T) {
 	inCalm(t, func(t *testing.T, w *world, leader, other *Controller) {
 		if _, err := other.Settings(w.ctx, regions.SettingsChange{}); err == nil {

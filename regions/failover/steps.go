@@ -12,8 +12,8 @@ import (
 	"github.com/shortline/shortline/regions"
 )
 
-// stopwatch measures the shares of a pause. Marks that are not committed with something are lost with the controller, and
-// nothing else.
+// stopwatch measures each step's share of a pause. Uncommitted marks are lost if the controller dies, which does no
+// other harm.
 type stopwatch struct {
 	c     *Controller
 	last  time.Time
@@ -30,7 +30,7 @@ func (w *stopwatch) mark(step regions.Step, note string) {
 	w.last = now
 }
 
-// resume does the next committed step of the operation under way, and all that comes before it.
+// resume runs the current operation up to and including its next committed step.
 func (c *Controller) resume(ctx context.Context, s regions.Situation) error {
 	op := s.State.Operation
 	switch {
@@ -39,7 +39,7 @@ func (c *Controller) resume(ctx context.Context, s regions.Situation) error {
 	case op.Decided():
 		return c.install(ctx, op)
 	}
-	// What has no target yet can be called off: it is not worked on for longer than it takes to notice that it is stuck.
+	// An operation without a target can be called off. So stop working on it as soon as it counts as stuck.
 	ctx, cancel := context.WithTimeout(ctx, c.cfg.Policy.Patience(op.Kind))
 	defer cancel()
 	return c.choose(ctx, op)
@@ -69,7 +69,8 @@ func (c *Controller) choose(ctx context.Context, op *regions.Operation) error {
 	c.named = named{}
 	isNamed := len(target.Names) > 0 && slices.Equal(sorted(positions[target.Region].Sync), sorted(target.Names))
 	var beside sync.WaitGroup
-	if !isNamed { // it confirms nothing before it is promoted, so whether it is agreed on as the target makes no difference
+	// The names have no effect before a promotion, so they can be set whether or not the target gets committed.
+	if !isNamed {
 		beside.Go(func() { isNamed = c.name(ctx, target.Region, target.Names) == nil })
 	}
 	err = c.propose(ctx, regions.Command{Why: op.Why, Target: target})
@@ -80,8 +81,8 @@ func (c *Controller) choose(ctx context.Context, op *regions.Operation) error {
 	return err
 }
 
-// drainSource fences the source of a switchover, and detaches the members once the target has all of its log. A source that is fenced commits
-// nothing more, so that its lease is waited for beside all of that; it is over when this returns.
+// drainSource fences a switchover's source, and detaches the members once the target has all of its WAL. A fenced
+// source commits nothing, so the wait for its lease runs in parallel. The lease has ended when drainSource returns.
 func (c *Controller) drainSource(
 	ctx context.Context, op *regions.Operation, w *stopwatch,
 ) (positions map[regions.ID]regions.DatabaseStatus, err error) {
@@ -103,7 +104,7 @@ func (c *Controller) drainSource(
 	return positions, err
 }
 
-// name says which standbys confirm the writes of a region once it is primary.
+// name tells a region which standbys will confirm its writes once it is primary.
 func (c *Controller) name(ctx context.Context, target regions.ID, standbys []regions.ID) error {
 	_, err := c.command(ctx, target, "name the standbys of",
 		func(ctx context.Context, db regions.Database, o regions.Order) (regions.DatabaseStatus, error) {
@@ -112,7 +113,7 @@ func (c *Controller) name(ctx context.Context, target regions.ID, standbys []reg
 	return err
 }
 
-// nameAhead names the standbys of a coming target. Where that fails it is done once the target is committed.
+// nameAhead gives the future target its standbys' names. If that fails, the names are set when the target is committed.
 func (c *Controller) nameAhead(ctx context.Context, s regions.State, target regions.ID) {
 	names := regions.Confirmers(s, target)
 	if len(names) == 0 {
@@ -123,8 +124,8 @@ func (c *Controller) nameAhead(ctx context.Context, s regions.State, target regi
 	}
 }
 
-// awaitLease returns once no node can hold the lease of the old epoch: each has surrendered it, or as much time has passed
-// since its last renewal as a lease lasts by the slowest clock.
+// awaitLease returns once no node can hold the old epoch's lease. Each holder has either surrendered, or its last
+// renewal has expired even by the slowest clock.
 func (c *Controller) awaitLease(ctx context.Context) error {
 	wait := c.cfg.Policy.For(c.deps.Control.State().Lease).LeaseWait()
 	for {
@@ -148,15 +149,15 @@ func (c *Controller) awaitLease(ctx context.Context) error {
 	}
 }
 
-// fence keeps the source of a switchover from writing. Its position is not moved by writes any more.
+// fence stops a switchover's source from writing. Writes no longer move its position.
 func (c *Controller) fence(ctx context.Context, source regions.ID) (regions.DatabaseStatus, error) {
-	return c.command(ctx, source,
-		"fence", func(ctx context.Context, db regions.Database, o regions.Order) (regions.DatabaseStatus, error) {
+	return c.command(ctx, source, "fence",
+		func(ctx context.Context, db regions.Database, o regions.Order) (regions.DatabaseStatus, error) {
 			return db.ReadOnly(ctx, o, true)
 		})
 }
 
-// drainLog waits until the target of a switchover has the log of its source, which is fenced, and returns until where it has it.
+// drainLog waits until a switchover's target has the WAL of the fenced source. It returns the target's position.
 func (c *Controller) drainLog(
 	ctx context.Context, op *regions.Operation, source regions.LSN,
 ) (has regions.LSN, err error) {
@@ -171,7 +172,7 @@ func (c *Controller) drainLog(
 	return has, nil
 }
 
-// until polls a database until its status is as wanted.
+// until polls a database until good accepts its status.
 func (c *Controller) until(ctx context.Context, db regions.Database, good func(regions.DatabaseStatus) bool) error {
 	for {
 		call, cancel := context.WithTimeout(ctx, c.cfg.Call)
@@ -186,9 +187,12 @@ func (c *Controller) until(ctx context.Context, db regions.Database, good func(r
 	}
 }
 
-// detachAll detaches the members of an operation, and returns the status of those that are. Those that lined up behind another one stay there.
-// The target of a switchover comes last, once it has all of its source's log, and no less than the others: the source writes a little by itself
-// although it is fenced, since those who read there tidy its pages, and whoever had more than the target would have to be rewound.
+// detachAll detaches an operation's members, and returns the status of those that succeed. Members that lined up behind
+// another one stay there.
+//
+// A switchover's target comes last, once it has all of the source's WAL and no less than the others. A fenced source
+// still writes a little WAL, because readers tidy its pages. A standby with more WAL than the target would need a
+// rewind.
 func (c *Controller) detachAll(
 	ctx context.Context, op *regions.Operation, source regions.LSN, w *stopwatch,
 ) (map[regions.ID]regions.DatabaseStatus, error) {
@@ -212,12 +216,13 @@ func (c *Controller) detachAll(
 		return nil, err
 	}
 	for _, st := range positions {
-		if st.Upstream != op.To { // who follows it has nothing that it has not
+		if st.Upstream != op.To { // a follower of the target is never ahead of it
 			source = max(source, st.Position)
 		}
 	}
 	if has < source {
-		short, cancel := context.WithTimeout(ctx, c.cfg.Call) // the source may have died since, and a rewind takes nothing that was acknowledged
+		// Wait only briefly. The source may have died since, and a rewind loses no acknowledged write.
+		short, cancel := context.WithTimeout(ctx, c.cfg.Call)
 		defer cancel()
 		if _, err := c.drainLog(short, op, source); err != nil {
 			c.log.Info("a standby has more of the log than the target", "target", op.To, "epoch", op.Epoch, "err", err)
@@ -227,7 +232,8 @@ func (c *Controller) detachAll(
 	return positions, nil
 }
 
-// detachStandbys detaches the members of a failover. A region that was named comes last, once it has what the others have.
+// detachStandbys detaches a failover's members. A region that the operator named comes last, once it has caught up with
+// the others.
 func (c *Controller) detachStandbys(
 	ctx context.Context, op *regions.Operation, members, lined []regions.ID, head regions.ID,
 ) map[regions.ID]regions.DatabaseStatus {
@@ -256,8 +262,8 @@ func without(ids []regions.ID, id regions.ID) []regions.ID {
 	return slices.DeleteFunc(slices.Clone(ids), func(other regions.ID) bool { return other == id })
 }
 
-// level returns once a standby has as much of the log as each of the others, which it gets from the one that has the most; an error where it does not
-// within the limit.
+// level returns once a standby has as much WAL as each of the others. The standby gets it from the one that has the
+// most. level fails if that takes longer than limit.
 func (c *Controller) level(
 	ctx context.Context, id regions.ID, others map[regions.ID]regions.DatabaseStatus, limit time.Duration,
 ) error {
@@ -278,7 +284,7 @@ func (c *Controller) level(
 		return err
 	}
 	level := func(now regions.DatabaseStatus) bool { st = now; return now.Position >= others[most].Position }
-	if st.Streaming { // it may be on its way there
+	if st.Streaming { // it may be catching up already
 		soon, cancel := context.WithTimeout(ctx, limit/3)
 		defer cancel()
 		if c.until(soon, db, level) == nil {
@@ -296,7 +302,7 @@ func (c *Controller) level(
 	return nil
 }
 
-// ahead tells whether a database has no less than any other.
+// ahead tells whether a database has at least as much WAL as every other.
 func ahead(positions map[regions.ID]regions.DatabaseStatus, id regions.ID) bool {
 	first, ok := positions[id]
 	for _, st := range positions {
@@ -320,15 +326,15 @@ func (c *Controller) detachBut(
 	return leave
 }
 
-// detach detaches databases at once, and returns the status of those that are.
+// detach detaches databases in parallel, and returns the status of those that succeed.
 func (c *Controller) detach(ctx context.Context, ids []regions.ID) map[regions.ID]regions.DatabaseStatus {
-	return c.commandAll(ctx, ids,
-		"detach", func(ctx context.Context, db regions.Database, o regions.Order) (regions.DatabaseStatus, error) {
+	return c.commandAll(ctx, ids, "detach",
+		func(ctx context.Context, db regions.Database, o regions.Order) (regions.DatabaseStatus, error) {
 			return db.Detach(ctx, o)
 		})
 }
 
-// commandAll gives a command to databases at once, and returns the status of those that carried it out.
+// commandAll sends a command to databases in parallel, and returns the status of those that succeed.
 func (c *Controller) commandAll(
 	ctx context.Context, ids []regions.ID, what string,
 	do func(context.Context, regions.Database, regions.Order) (regions.DatabaseStatus, error),
@@ -348,7 +354,7 @@ func (c *Controller) commandAll(
 	return positions
 }
 
-// each calls do for every region at once, and returns when all are done.
+// each calls do for all regions in parallel, and returns when all are done.
 func (c *Controller) each(ids []regions.ID, do func(regions.ID)) {
 	var all sync.WaitGroup
 	for _, id := range ids {
@@ -360,9 +366,10 @@ func (c *Controller) each(ids []regions.ID, do func(regions.ID)) {
 // install promotes the committed target and commits it as primary.
 func (c *Controller) install(ctx context.Context, op *regions.Operation) error {
 	w := c.stopwatch()
-	if op.Kind == regions.Reinstate && op.Target != op.From { // the control state was restored with another primary, so nobody has detached it
-		_, err := c.command(ctx, op.Target,
-			"detach", func(ctx context.Context, db regions.Database, o regions.Order) (regions.DatabaseStatus, error) {
+	// If the control state was restored with another primary, nobody has detached that one yet.
+	if op.Kind == regions.Reinstate && op.Target != op.From {
+		_, err := c.command(ctx, op.Target, "detach",
+			func(ctx context.Context, db regions.Database, o regions.Order) (regions.DatabaseStatus, error) {
 				return db.Detach(ctx, o)
 			})
 		if err != nil && !errors.Is(err, regions.ErrWrongRole) { // it may have been promoted already
@@ -387,8 +394,9 @@ func (c *Controller) install(ctx context.Context, op *regions.Operation) error {
 	w.mark(regions.StepPromote, p.Fork.String())
 	p.Epoch = op.Epoch
 	if op.Kind != regions.Reinstate && op.Floor == 0 {
-		// While it is being committed as primary: nobody else becomes one in this epoch, and whoever takes its place in a later one knows what to
-		// make of those who followed it. After a reinstatement, or a target that was given up, that is not so simple; they wait for the commit.
+		// The standbys start to follow while the primary is being committed. That is safe: no other region becomes
+		// primary in this epoch, and a replacement in a later epoch can deal with standbys that followed. It is less
+		// simple after a reinstatement or an abandoned target, so standbys then wait for the commit.
 		c.lead(ctx, op, leader{op.Target, op.Epoch, max(p.Fork, 1), p.Upstream})
 	}
 	p.Upstream = nil
@@ -397,17 +405,17 @@ func (c *Controller) install(ctx context.Context, op *regions.Operation) error {
 		regions.Command{Why: op.Why, NewPrimary: &regions.NewPrimary{Promotion: p, Region: op.Target, Marks: w.marks}})
 }
 
-// leader is whom to follow, and what is known of it.
+// leader describes the primary that a standby must follow.
 type leader struct {
 	region regions.ID
 	epoch  uint64
-	fork   regions.LSN       // where it left the history before; 0: copy it anew
-	known  *regions.Upstream // nil: they have to ask it
+	fork   regions.LSN       // where it left the previous history; 0: take a fresh copy
+	known  *regions.Upstream // nil: standbys must query it
 }
 
-// leaderOf is the primary of the state for a standby.
+// leaderOf describes the state's primary for a standby.
 func leaderOf(s regions.State, standby regions.ID) leader {
-	l := leader{region: s.Primary, epoch: s.Epoch, fork: 1} // 0 would say that nothing of its history counts
+	l := leader{region: s.Primary, epoch: s.Epoch, fork: 1} // 0 would abandon the standby's history
 	if f, ok := s.Fork(); ok && f.Fork > 0 {
 		l.fork = f.Fork
 	}
@@ -417,8 +425,9 @@ func leaderOf(s regions.State, standby regions.ID) leader {
 	return l
 }
 
-// lead tells the others, once, to follow the target of an operation, which is promoted, and does not wait for them. The old primary is left to
-// the sync set's keeper, for it has to be rewound, and so is whoever does not answer: not before the writes that were held are done.
+// lead tells the other standbys, once, to follow the promoted target. It does not wait for them. It leaves the old
+// primary, which needs a rewind, and silent standbys to recall. recall is delayed for them, so that held writes
+// complete first.
 func (c *Controller) lead(ctx context.Context, op *regions.Operation, l leader) {
 	if c.led == op.Epoch {
 		return
@@ -440,14 +449,15 @@ func (c *Controller) lead(ctx context.Context, op *regions.Operation, l leader) 
 	}
 }
 
-// settle has the others follow the new primary, and ends the operation once a write can be confirmed; those that take longer go on.
+// settle makes the others follow the new primary. It ends the operation once a write can be confirmed. Slower standbys
+// continue in the background.
 func (c *Controller) settle(ctx context.Context, op *regions.Operation) error {
 	w := c.stopwatch()
 	ctx, cancel := context.WithTimeout(ctx, c.cfg.Follow)
 	defer cancel()
 	s := c.deps.Control.State()
 	c.lead(ctx, op, leaderOf(s, ""))
-	fork, _ := s.Fork() // who lined up behind the target was its standby before it had anything to confirm
+	fork, _ := s.Fork() // a lined-up standby streamed already, so it counts only once it is past the fork
 	confirmed := len(s.Names) == 0
 	if db, _, err := c.commander(op.Target); err == nil && !confirmed {
 		confirmed = nil == c.until(ctx, db, func(st regions.DatabaseStatus) bool {
@@ -460,13 +470,12 @@ func (c *Controller) settle(ctx context.Context, op *regions.Operation) error {
 		note = fmt.Sprintf("none of %v follows yet", s.Names)
 	}
 	w.mark(regions.StepFollow, note)
-	// The end is committed whether or not the others have answered, in time of its own.
+	// Commit the end whether or not the others have answered, with a timeout of its own.
 	end, stop := context.WithTimeout(context.WithoutCancel(ctx), c.cfg.Command)
 	defer stop()
-	err := c.propose(end,
-		regions.Command{
-			Finish: &regions.Finish{Epoch: op.Epoch, PauseMS: float64(pause.Microseconds()) / 1000, Marks: w.marks},
-		})
+	err := c.propose(end, regions.Command{
+		Finish: &regions.Finish{Epoch: op.Epoch, PauseMS: float64(pause.Microseconds()) / 1000, Marks: w.marks},
+	})
 	if err == nil {
 		c.met.ended(op, pause)
 		c.log.Info("a new epoch has begun", "epoch", op.Epoch, "region", op.Target, "kind", op.Kind,
@@ -487,7 +496,7 @@ func (c *Controller) follow(ctx context.Context, l leader, id regions.ID) error 
 				if err == nil || errors.Is(err, regions.ErrOldOrder) || ctx.Err() != nil {
 					return st, err
 				}
-				c.log.Info("a standby asks the primary itself", "region", id, "err", err) // an agent of a version before, for one
+				c.log.Info("a standby asks the primary itself", "region", id, "err", err) // e.g. an older agent
 			}
 			return db.Follow(ctx, o, l.region, l.fork)
 		})

@@ -13,15 +13,13 @@ import (
 // followAgain is how long a database is left alone after it was told to follow.
 const followAgain = 3 * time.Second
 
-// tend does one of the moves that keep the sync set and the standbys in order.
+// tend makes one of the moves that maintain the sync set and the standbys.
 func (c *Controller) tend(ctx context.Context, s regions.Situation, a regions.Action) error {
 	move := func(m regions.SyncMove) error {
-		return c.propose(ctx,
-			regions.Command{
-				Why: a.Why, Sync: &regions.SyncChange{
-					Move: m, Region: a.Region, Attempt: s.State.Attempt, Evidence: a.Evidence,
-				},
-			})
+		return c.propose(ctx, regions.Command{
+			Why:  a.Why,
+			Sync: &regions.SyncChange{Move: m, Region: a.Region, Attempt: s.State.Attempt, Evidence: a.Evidence},
+		})
 	}
 	switch a.Do {
 	case regions.DoGrow:
@@ -62,7 +60,7 @@ func (c *Controller) tend(ctx context.Context, s regions.Situation, a regions.Ac
 	return fmt.Errorf("nobody knows how to %q", a.Do)
 }
 
-// setNames tells the primary whom to wait for. It is told only what is agreed upon at that moment.
+// setNames tells the primary which standbys to wait for. It sends the names only if they are still the agreed ones.
 func (c *Controller) setNames(ctx context.Context, s regions.State) error {
 	_, err := c.command(ctx, s.Primary, "name the standbys of",
 		func(ctx context.Context, db regions.Database, o regions.Order) (regions.DatabaseStatus, error) {
@@ -74,8 +72,8 @@ func (c *Controller) setNames(ctx context.Context, s regions.State) error {
 	return err
 }
 
-// flushed returns once the names are in force at the primary and each of them has all that the primary had flushed then: no
-// acknowledged write rests on anybody else.
+// flushed returns once the names are in effect at the primary, and each named standby has all that the primary had
+// flushed by then. No acknowledged write then depends on any other standby.
 func (c *Controller) flushed(ctx context.Context, s regions.State) error {
 	db, _, err := c.commander(s.Primary)
 	if err != nil {
@@ -97,8 +95,8 @@ func (c *Controller) flushed(ctx context.Context, s regions.State) error {
 	return nil
 }
 
-// recall makes a standby of a database that is none of this primary's, now and then, and does not wait for it: one that answers and cannot follow
-// is told again and again, and holds up nobody.
+// recall tells a database to follow this primary, at most once in followAgain. It does not wait. So a database that
+// answers but cannot follow is retried without delaying the others.
 func (c *Controller) recall(ctx context.Context, s regions.State, a regions.Action) {
 	id := a.Region
 	if time.Now().Before(c.retry[id]) || !c.setCalling(id) {
@@ -123,7 +121,8 @@ func (c *Controller) recall(ctx context.Context, s regions.State, a regions.Acti
 	})
 }
 
-// setCalling notes that a database is being told to follow. It is false where that is so already, or where standbys line up for a switchover.
+// setCalling notes that a database is being told to follow. It returns false if that is already happening, or if
+// standbys are lining up for a switchover.
 func (c *Controller) setCalling(id regions.ID) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -134,7 +133,7 @@ func (c *Controller) setCalling(id regions.ID) bool {
 	return true
 }
 
-// checkpoint makes the primary ready to be rewound from, once an epoch.
+// checkpoint prepares the primary as the source of a rewind, once in each epoch.
 func (c *Controller) checkpoint(ctx context.Context, s regions.State) error {
 	c.mu.Lock()
 	done := c.checkpoints == s.PrimaryEpoch

@@ -10,9 +10,9 @@ import (
 	"github.com/shortline/shortline/regions"
 )
 
-// Do carries out what an operator asks for, at the node that leads. Where rules speak against it the Outcome names them all
-// and nothing has changed; so it is with an error that is a *regions.RefusedError. Any other error says that nobody knows whether it was
-// done. An operation that was begun goes on by itself; its end is in the history.
+// Do carries out an operator's request at the leader. If rules bar it, the Outcome lists them all and nothing has
+// changed. A *regions.RefusedError also means that nothing has changed. After any other error the result is unknown. An
+// operation that has begun continues by itself, and the history records its end.
 func (c *Controller) Do(ctx context.Context, v regions.Verb) (regions.Outcome, error) {
 	sit, room, blockers := c.weigh(ctx, v)
 	if sit.Led == 0 {
@@ -41,9 +41,9 @@ func (c *Controller) Do(ctx context.Context, v regions.Verb) (regions.Outcome, e
 	}
 	var why *regions.RefusedError
 	switch {
-	case errors.As(err, &why) && why.Rule == regions.RuleNoLeader: // it may be asked of the next
+	case errors.As(err, &why) && why.Rule == regions.RuleNoLeader: // the caller may retry at the next leader
 		return out, why
-	case errors.As(err, &why): // somebody was faster
+	case errors.As(err, &why): // another command came first
 		out.Accepted, out.Blockers = false, append(out.Blockers, why)
 		return out, nil
 	case err != nil:
@@ -58,8 +58,8 @@ func (c *Controller) Do(ctx context.Context, v regions.Verb) (regions.Outcome, e
 	return out, nil
 }
 
-// weigh finds what speaks against a verb. Where that is only a database that has just been late with an answer, as on a busy machine one is now
-// and then, it waits for the next one.
+// weigh finds the rules that bar a verb. If the only cause is one late response from a database, it waits for the next.
+// That happens now and then on a busy machine.
 func (c *Controller) weigh(
 	ctx context.Context, v regions.Verb,
 ) (sit regions.Situation, room regions.Room, blockers []*regions.RefusedError) {
@@ -73,8 +73,8 @@ func (c *Controller) weigh(
 	}
 }
 
-// late tells whether nothing but the silence of databases, and what follows from it, speaks against a verb, and one of them has been away for
-// less than a time. Gossip may be late, too, with the news that a node is ready.
+// late tells whether the blockers may pass soon. All must result from silent databases, and one database must have been
+// away for less than the given time. Gossip may also be late in reporting that a node is ready.
 func late(sit regions.Situation, blockers []*regions.RefusedError, than time.Duration) bool {
 	if len(blockers) == 0 {
 		return false
@@ -93,7 +93,7 @@ func late(sit regions.Situation, blockers []*regions.RefusedError, than time.Dur
 	return false
 }
 
-// command is what a verb comes to.
+// command turns a verb into a command.
 func command(s regions.Situation, v regions.Verb, overridden []regions.Rule) (regions.Command, error) {
 	cmd := regions.Command{By: v.By, Why: v.Reason, Force: overridden}
 	switch v.Verb {
@@ -142,7 +142,7 @@ func (c *Controller) room(id regions.ID) regions.Room {
 	return c.deps.Room(id)
 }
 
-// Cluster is the deployment as this node sees it; whole at the one that leads.
+// Cluster returns the deployment as this node sees it. The result is complete only at the leader.
 func (c *Controller) Cluster() regions.Cluster {
 	leader := ""
 	sit := c.Situation()
@@ -158,7 +158,7 @@ func (c *Controller) Cluster() regions.Cluster {
 	return out
 }
 
-// Explain says why a region can or cannot be primary now. It is refused where this node does not lead.
+// Explain says why a region can or cannot be primary now. It is refused if this node is not the leader.
 func (c *Controller) Explain(id regions.ID) (regions.Explanation, error) {
 	sit := c.situationOf(id)
 	if sit.Led == 0 {

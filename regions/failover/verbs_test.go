@@ -15,7 +15,7 @@ import (
 	"github.com/shortline/shortline/regions"
 )
 
-// inCalm runs a test against a deployment that has come to rest.
+// inCalm runs a test against a deployment that has settled.
 func inCalm(t *testing.T, do func(t *testing.T, w *world, leader, other *Controller)) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
@@ -65,7 +65,7 @@ func TestTwoOperatorsAtOnce(t *testing.T) {
 	})
 }
 
-// A database that is late with one answer does not send an operator away; one that stays silent does.
+// One late response from a database does not refuse a switchover. Lasting silence does.
 func TestSwitchoverWaitsForALateAnswer(t *testing.T) {
 	for _, back := range []bool{true, false} {
 		inCalm(t, func(t *testing.T, w *world, leader, _ *Controller) {
@@ -162,8 +162,8 @@ func TestVerbs(t *testing.T) {
 	})
 }
 
-// An operator who names a region for a failover gets it, with all that another one has more of the log. Where it cannot get that the failover does not
-// begin, unless the loss is allowed.
+// The region that an operator names becomes primary, after it gets the WAL that only another standby has. If it cannot
+// get that WAL, the failover does not begin, unless data loss is allowed.
 func TestFailoverToWhoHasLess(t *testing.T) {
 	for _, allow := range []bool{false, true} {
 		inCalm(t, func(t *testing.T, w *world, leader, _ *Controller) {
@@ -215,7 +215,7 @@ func TestFailoverToWhoHasLess(t *testing.T) {
 	}
 }
 
-// The source of a switchover writes a little although it is fenced. No standby has more of that in the end than the target.
+// A switchover's source writes a little WAL although it is fenced. No standby ends up with more of it than the target.
 func TestSwitchoverRewindsNoStandby(t *testing.T) {
 	inCalm(t, func(t *testing.T, w *world, leader, _ *Controller) {
 		w.mu.Lock()
@@ -249,7 +249,7 @@ func TestSwitchoverRewindsNoStandby(t *testing.T) {
 	})
 }
 
-// A control state that was restored with another primary makes a primary of it, though it followed the one that is lost until then.
+// Restoring the control state with another primary promotes that region, although it still follows the lost primary.
 func TestRestoredWithAnotherPrimary(t *testing.T) {
 	inCalm(t, func(t *testing.T, w *world, _, _ *Controller) {
 		w.mu.Lock()
@@ -288,7 +288,7 @@ func (w *world) duty(id regions.ID) regions.Duty {
 	return w.state.Regions[id].Duty
 }
 
-// snapshotOf is what must not change where a verb is refused: all but the lease.
+// snapshotOf returns what a refused verb must not change: everything but the lease.
 func snapshotOf(w *world) [3]uint64 {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -318,7 +318,7 @@ func TestPractice(t *testing.T) {
 	})
 }
 
-// lone is a control plane of one node, for tests of who asks whom.
+// lone is a control plane of one node, for tests of forwarding.
 type lone struct {
 	state regions.State
 	leads bool

@@ -15,8 +15,8 @@ import (
 	"github.com/shortline/shortline/regions"
 )
 
-// world is a deployment in virtual time: databases with logs that fork, a control plane that agrees, nodes that write under
-// a lease, and the real controllers. Everything in it is guarded by one lock, which is never held while time passes.
+// world is a deployment in virtual time. It runs the real controllers. It simulates databases whose logs fork, a
+// control plane, and nodes that write under a lease. One lock guards everything, and is never held while time passes.
 type world struct {
 	t   *testing.T
 	cfg worldConfig
@@ -26,22 +26,23 @@ type world struct {
 	dbs     map[regions.ID]*db
 	cut     map[string]bool // "a>b": nothing gets from a to b
 	state   regions.State
-	past    []moment // older states, for those who hear of them late
+	past    []moment // older states, for regions that learn of them late
 	changed chan struct{}
 	leader  regions.ID
 	term    uint64
 	ledFrom time.Time
 	alive   map[regions.ID]bool        // the node process of the region: voter, controller, lease and gate
-	frozen  map[regions.ID]bool        // it and its database stand still
-	still   map[regions.ID]*standstill // its node alone stands still, or has just gone on
-	sick    map[regions.ID]bool        // its database answers and never streams, as one whose replay is paused
-	deaf    map[regions.ID]bool        // its node and agent are cut off from the control plane, its database is not
+	frozen  map[regions.ID]bool        // its node and its database are frozen
+	still   map[regions.ID]*standstill // only its node is frozen, or has just resumed
+	sick    map[regions.ID]bool        // its database answers but never streams, as if replay were paused
+	deaf    map[regions.ID]bool        // its node and agent, but not its database, lost the control plane
 	renewed time.Time                  // when the last renewal was applied
 	seq     uint64
 	acks    []ack
-	rewound []regions.ID // standbys that had more of the log than the primary that they were to follow
+	rewound []regions.ID // standbys that had more WAL than their new primary
 
-	// kill ends the controller that makes the kill-th effective call, before or after it has its effect.
+	// calls counts the calls that can have an effect. The controller dies at call number kill, before or after the
+	// effect.
 	calls, kill int
 	after       bool
 	who         victim
@@ -58,16 +59,16 @@ type worldConfig struct {
 	slow      map[regions.ID]time.Duration // how far a standby is behind
 	promote   time.Duration                // how long a promotion takes
 	async     bool                         // mutant: no commit waits for a standby
-	noGate    bool                         // mutant: nodes do not look at the lease
-	noLineage bool                         // mutant: a database says that it is of the newest epoch
-	forwards  bool                         // mutant: what a leader of an earlier term decided is brought before the present one
-	apart     bool                         // standbys do not line up: their agents are of a version before
-	tidies    bool                         // a fenced primary writes a little whenever somebody else is detached from it
+	noGate    bool                         // mutant: nodes ignore the lease
+	noLineage bool                         // mutant: a database claims the newest epoch
+	forwards  bool                         // mutant: a former leader's decisions go to the current leader
+	apart     bool                         // standbys do not line up, as with older agents
+	tidies    bool                         // a fenced primary writes a little whenever a standby detaches
 	dateless  bool                         // mutant: the state machine takes any target as primary
-	kills     string                       // only calls that say this count for the kill; "": all
-	noWait    bool                         // mutant: controllers take the lease to be over
-	noDetach  bool                         // mutant: databases that are to be detached go on as they are
-	rechoose  bool                         // mutant: controllers take whoever answers for the target
+	kills     string                       // only calls that contain this count for the kill; "": all
+	noWait    bool                         // mutant: controllers assume that the lease has ended
+	noDetach  bool                         // mutant: databases ignore Detach
+	rechoose  bool                         // mutant: controllers treat any region that answers as the target
 }
 
 type moment struct {
@@ -81,14 +82,14 @@ type ack struct {
 	begun, acked time.Time
 }
 
-// victim is who dies at the call: the controller, its whole region, or whoever was called.
+// victim says who dies at the call: the controller, its whole region, or the callee.
 type victim int
 
 const (
 	controllerDies victim = iota
 	regionDies
 	calleeDies
-	controllerStands // still, with its voter and lease, for a while
+	controllerStands // it freezes for a while, with its voter and lease
 )
 
 // entry is one record of a log. No two are alike.
@@ -108,9 +109,9 @@ type db struct {
 	astray   bool // it seems to stream whatever its history is, until it is copied anew
 	sync     []regions.ID
 	order    regions.Order
-	readyAt  time.Time // a rejoin is over
+	readyAt  time.Time // when its rejoin ends
 	allows   int       // connections; see settings_test.go
-	given    int       // that it allows after a restart
+	given    int       // the connection limit after a restart
 }
 
 func (d *db) epoch() uint64 {
@@ -168,10 +169,10 @@ func newWorld(ctx context.Context, t *testing.T, cfg worldConfig) *world {
 	return w
 }
 
-// rest lets time pass; false at the end of the world.
+// rest lets time pass. It returns false when the simulation has ended.
 func (w *world) rest(d time.Duration) bool { return sleep(w.ctx, d) }
 
-// reaches tells whether from hears to: both go, and nothing lies between.
+// reachesLocked tells whether the link between two regions works in both directions.
 func (w *world) reachesLocked(from, to regions.ID) bool {
 	return !w.cut[string(from)+">"+string(to)] && !w.cut[string(to)+">"+string(from)]
 }
@@ -180,7 +181,7 @@ func (w *world) worksLocked(id regions.ID) bool {
 	return w.alive[id] && !w.frozen[id] && (w.still[id] == nil || w.still[id].over())
 }
 
-// standstill is a time in which a node does nothing. For a moment after it the node believes what it knew before.
+// standstill is a period in which a node is frozen. For a moment afterwards the node acts on stale knowledge.
 type standstill struct {
 	until   time.Time
 	term    uint64
@@ -196,16 +197,16 @@ const (
 
 func (s *standstill) over() bool { return !time.Now().Before(s.until) }
 
-// believes tells whether a node has gone on and not heard anything yet.
+// believes tells whether a node has resumed and has had no news yet.
 func (s *standstill) believes() bool { return s != nil && s.over() && time.Since(s.until) < outdated }
 
-// standLocked makes a node stand still.
+// standLocked freezes a node.
 func (w *world) standLocked(id regions.ID) {
 	w.still[id] = &standstill{time.Now().Add(standFor), w.term, w.leader == id && w.majorityLocked(id), w.renewed,
 		w.stateAtLocked(id)}
 }
 
-// awake blocks while a node stands still.
+// awake blocks while a node is frozen.
 func (w *world) awake(id regions.ID) {
 	for {
 		w.mu.Lock()
@@ -217,7 +218,7 @@ func (w *world) awake(id regions.ID) {
 	}
 }
 
-// majority tells whether enough voters hear id.
+// majorityLocked tells whether id reaches a majority of the voters.
 func (w *world) majorityLocked(id regions.ID) bool {
 	n := 0
 	for other := range w.alive {
@@ -228,8 +229,8 @@ func (w *world) majorityLocked(id regions.ID) bool {
 	return w.worksLocked(id) && 2*n > len(w.alive)
 }
 
-// elect is the control plane's leadership: one that has lost its majority is followed by another 2 s later, outside the primary
-// region where that can be.
+// elect simulates raft elections. A leader that has lost its majority is replaced 2 s later, outside the primary region
+// if possible.
 func (w *world) elect() {
 	var without time.Duration
 	for w.rest(100 * time.Millisecond) {
@@ -304,13 +305,14 @@ func (w *world) applyLocked(c regions.Command) *regions.RefusedError {
 	return nil
 }
 
-// stateAt is what a region has heard: the leader all, another what is 20 ms old, one that is cut off what it knew then.
+// stateAtLocked returns the state that a region knows. The leader has the current state, and the others are 20 ms
+// behind. For a region that is cut off, the model simply returns the current state.
 func (w *world) stateAtLocked(id regions.ID) regions.State {
 	if id == w.leader {
 		return w.state
 	}
 	if !w.reachesLocked(id, w.leader) {
-		return w.state // renewals fail; what it may not do is up to the lease
+		return w.state // renewals fail, and the lease must stop its writes
 	}
 	limit := time.Now().Add(-20 * time.Millisecond)
 	for _, m := range slices.Backward(w.past) {
@@ -347,7 +349,7 @@ func (w *world) proposeFrom(ctx context.Context, id regions.ID, c regions.Comman
 	return nil
 }
 
-// replicate moves logs along, and lets primaries write what is no write of anybody's.
+// replicate copies logs to the standbys. It also lets primaries write records that belong to no client's write.
 func (w *world) replicate() {
 	for n := 0; w.rest(tick); n++ {
 		w.mu.Lock()
@@ -377,7 +379,7 @@ func (w *world) replicate() {
 	}
 }
 
-// streamsLocked tells whether a standby receives: its log is a part of its upstream's.
+// streamsLocked tells whether a standby streams. Its log must be a prefix of its upstream's.
 func (w *world) streamsLocked(d *db) bool {
 	up := w.dbs[d.upstream]
 	return up != nil && d.up && up.up && !w.sick[d.id] && !w.frozen[d.id] && !w.frozen[up.id] &&
@@ -410,7 +412,7 @@ func (w *world) node(id regions.ID) {
 			w.mu.Lock()
 			w.gates()[id] = gate{}
 			w.mu.Unlock()
-			w.rest(writeT) // those under way
+			w.rest(writeT) // let running writes finish
 			ctx, cancel := context.WithTimeout(w.ctx, time.Second)
 			if w.proposeFrom(ctx, id,
 				regions.Command{Surrender: &regions.Surrender{Region: id, Epoch: s.PrimaryEpoch, Node: string(id)}}) ==
@@ -439,8 +441,8 @@ func (w *world) opens(id regions.ID, epoch uint64) bool {
 	return w.cfg.noGate || g.epoch == epoch && time.Now().Before(g.until)
 }
 
-// writer writes at the database of its region whenever its node holds the lease. With the gate off, whenever that is a
-// primary.
+// writer writes to its region's database whenever its node holds the lease. With the gate off, it writes whenever the
+// database is a primary.
 func (w *world) writer(id regions.ID) {
 	for w.rest(20 * time.Millisecond) {
 		w.mu.Lock()
@@ -456,7 +458,7 @@ func (w *world) writer(id regions.ID) {
 		d.log = append(d.log, entry{seq: write, write: write, at: time.Now()})
 		at := len(d.log)
 		w.mu.Unlock()
-		// A commit that waits goes on waiting while everything stands still, however long that takes.
+		// A waiting commit keeps waiting for as long as its region is frozen.
 		for confirmed := false; !confirmed; {
 			w.mu.Lock()
 			if !d.up || d.role != regions.RolePrimary || len(d.log) < at || d.log[at-1].write != write {
@@ -479,7 +481,7 @@ func (w *world) writer(id regions.ID) {
 	}
 }
 
-// startController runs the controller of a region until it is killed, and again some seconds later.
+// startController runs a region's controller. If it is killed, it restarts some seconds later.
 func (w *world) startController(id regions.ID) {
 	w.wg.Go(func() {
 		for w.ctx.Err() == nil {
@@ -514,7 +516,7 @@ func controllers(w *world) map[regions.ID]*Controller {
 	return m.(map[regions.ID]*Controller)
 }
 
-// incarnation is a controller's process: once it is dead nothing that it does has an effect.
+// incarnation is a controller's process. Once it is dead, its calls have no effect.
 type incarnation struct {
 	w    *world
 	id   regions.ID
@@ -524,8 +526,8 @@ type incarnation struct {
 
 var errDead = errors.New("this process is dead")
 
-// effect counts a call that could have one, and lets die who is to die there. It tells whether the call has its effect, and
-// whether the caller lives to hear of it.
+// effect counts a call that could have an effect, and kills the victim if this is the chosen call. It tells whether the
+// call takes effect, and whether the caller lives to get the response.
 func (i *incarnation) effect(what string, callee regions.ID) (do, answer bool) {
 	w := i.w
 	w.awake(i.id)
@@ -609,7 +611,7 @@ func (i *incarnation) State() regions.State {
 	return s
 }
 
-// answeringLocked is the first database that answers this controller, "" where none does.
+// answeringLocked returns the first database that answers this controller, or "".
 func (i *incarnation) answeringLocked(ids []regions.ID) regions.ID {
 	for _, id := range ids {
 		if i.w.dbs[id].up && !i.w.frozen[id] && !i.w.deaf[id] && i.w.reachesLocked(i.id, id) {
@@ -692,7 +694,7 @@ type remote struct {
 	id regions.ID
 }
 
-// call takes a command to the agent. One that stands still carries it out when it wakes up, however late that is.
+// call delivers a command to the agent. A frozen agent carries it out when it resumes, however late.
 func (r *remote) call(
 	ctx context.Context, what string, o regions.Order, do func(*db) error,
 ) (regions.DatabaseStatus, error) {
@@ -780,7 +782,7 @@ func (r *remote) Detach(ctx context.Context, o regions.Order) (regions.DatabaseS
 	return r.call(ctx, "detach", o, func(d *db) error { r.i.w.leaveLocked(d, ""); return nil })
 }
 
-// leaveLocked has a standby leave its primary for another server, or for nobody.
+// leaveLocked moves a standby from its primary to another server, or detaches it.
 func (w *world) leaveLocked(d *db, to regions.ID) {
 	if up := w.dbs[d.upstream]; w.cfg.tidies && up != nil && up.readOnly && w.streamsLocked(d) {
 		w.seq++
@@ -846,7 +848,7 @@ func (r *remote) Promote(ctx context.Context, o regions.Order, epoch uint64) (re
 		}
 		return nil
 	})
-	if err != nil { // the command may still be carried out, and p be written
+	if err != nil { // the command may still run and write p
 		return regions.Promotion{}, err
 	}
 	return p, nil
