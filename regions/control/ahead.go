@@ -8,16 +8,16 @@ import (
 	"github.com/shortline/shortline/regions"
 )
 
-// ahead lets the nodes of a region that is about to become primary ask for the lease before it is: the leader keeps what they ask until the
-// region is proposed as primary, and proposes it right after that. So their lease comes with the news, and not two round trips later, for which
-// every write would wait. The lease lasts from when they asked, as always.
+// ahead lets the nodes of the next primary region request the lease early. The leader holds their requests until the
+// region is proposed as primary, and proposes them right after that. So the lease arrives together with the new state.
+// That saves two round trips, for which every write would wait. As always, the lease counts from the request.
 type ahead struct {
 	mu    sync.Mutex
-	epoch uint64        // the greatest whose primary was proposed here
-	moved chan struct{} // closed when that changes, and replaced; nil: nobody waits
+	epoch uint64        // the greatest epoch whose primary was proposed here
+	moved chan struct{} // closed and replaced when epoch changes; nil: nobody waits
 }
 
-// proposed says that the primary of an epoch stands in the log, unless it is refused.
+// proposed records that an epoch's primary was sent to the raft log. It may still be refused.
 func (a *ahead) proposed(epoch uint64) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -28,7 +28,8 @@ func (a *ahead) proposed(epoch uint64) {
 	}
 }
 
-// next returns a channel that is closed at the next proposal; nil: that of the epoch was made.
+// next returns a channel that is closed at the next proposal. It returns nil if this epoch's primary was already
+// proposed.
 func (a *ahead) next(epoch uint64) <-chan struct{} {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -41,10 +42,10 @@ func (a *ahead) next(epoch uint64) <-chan struct{} {
 	return a.moved
 }
 
-// lookAgain is how often a leader that keeps a question looks whether it still leads.
+// lookAgain is how often a leader that holds a request checks that it still leads.
 const lookAgain = 200 * time.Millisecond
 
-// holdBack returns when a renewal can be proposed: at once, but for one that is asked for ahead.
+// holdBack returns when a renewal can be proposed. Only an early request has to wait.
 func (n *Node) holdBack(ctx context.Context, r *regions.Renew) {
 	for ctx.Err() == nil {
 		changed := n.Changed()

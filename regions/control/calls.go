@@ -14,7 +14,7 @@ import (
 	"github.com/shortline/shortline/regions"
 )
 
-// What a voter answers on its control port.
+// The paths that a voter serves on its control port.
 const (
 	pathFollow  = "/internal/v1/control/follow"
 	pathPropose = "/internal/v1/control/propose"
@@ -29,7 +29,7 @@ func (n *Node) routes() {
 	n.mux.Handle(pathBarrier, peer.Handle(n.verifier, n.barrier))
 }
 
-// asked is what every call says of its sender.
+// asked identifies the sender's cluster in every call.
 type asked struct {
 	Cluster     string `json:"cluster"`
 	ClusterID   string `json:"cluster_id,omitempty"`
@@ -41,7 +41,8 @@ func (n *Node) asking() asked {
 	return asked{h.Cluster, h.ClusterID, h.Incarnation}
 }
 
-// fits refuses a caller of another cluster. One that has not heard yet of a restore is about to.
+// fits refuses a caller from another cluster. It accepts a caller that has not heard of a restore yet, because that
+// caller soon will.
 func (n *Node) fits(a asked) error {
 	mine := n.hello("")
 	if a.Incarnation < mine.Incarnation {
@@ -63,19 +64,19 @@ type proposal struct {
 	Command regions.Command `json:"command"`
 }
 
-// outcome is what became of it: agreed on, refused by a rule, or neither, because somebody else leads. An error of the call
-// says that this is not known.
+// outcome is the result of a proposal. It was applied, a rule refused it, or another voter is the leader. If the call
+// fails, the result is unknown.
 type outcome struct {
 	Refused   *regions.RefusedError `json:"refused,omitempty"`
 	Elsewhere bool                  `json:"elsewhere,omitempty"`
 	Leader    regions.ID            `json:"leader,omitempty"`
 }
 
-// ErrUnknown says that a proposal may or may not come into force.
+// ErrUnknown means that a proposal may or may not take effect.
 var ErrUnknown = errors.New("it is not known whether it came into force")
 
-// Propose brings a command before the leader, wherever that is, and returns nil once it is in force. A rule that it breaks is a
-// *regions.RefusedError; RuleNoLeader means that no leader was found before ctx ended, and that nothing was done. Any other
+// Propose sends a command to the leader, and returns nil once it has taken effect. If it breaks a rule, the error is a
+// *regions.RefusedError. RuleNoLeader means that no leader was found before ctx ended, and nothing was done. Any other
 // error wraps ErrUnknown. ctx must have a deadline.
 func (n *Node) Propose(ctx context.Context, c regions.Command) error {
 	if _, ok := ctx.Deadline(); !ok {
@@ -115,8 +116,9 @@ func (n *Node) Propose(ctx context.Context, c regions.Command) error {
 	}
 }
 
-// ProposeIn is Propose for what this node has decided as the leader of a term. Where it does not lead in that term any more nothing is done and the
-// error is RuleNoLeader: no other leader is asked to take over a decision that may be out of date.
+// ProposeIn is like Propose, for a decision that this node made as the leader of a term. If it no longer leads in that
+// term, nothing is done and the error is RuleNoLeader. The decision may be stale, so it is never sent to another
+// leader.
 func (n *Node) ProposeIn(ctx context.Context, term uint64, c regions.Command) error {
 	if now, ok := n.Leading(); !ok || now != term {
 		return &regions.RefusedError{
@@ -137,13 +139,14 @@ func (n *Node) ProposeIn(ctx context.Context, term uint64, c regions.Command) er
 	return nil
 }
 
-// candidates are the voters to ask: the one that is thought to lead, then this region's, which hears of a new leader as soon as any.
+// candidates returns the voters in the order to try. The presumed leader comes first. This region's voter is next,
+// because it learns of a new leader as soon as any other.
 func (n *Node) candidates() []regions.ID {
 	leader, _ := n.Leader()
 	return first(first(sorted(n.cfg.Voters), n.cfg.Region), leader)
 }
 
-// first puts one of ids before the others, if it is there.
+// first moves id to the front of ids, if it is there.
 func first(ids []regions.ID, id regions.ID) []regions.ID {
 	if i := slices.Index(ids, id); i > 0 {
 		copy(ids[1:i+1], ids[:i])
@@ -152,7 +155,8 @@ func first(ids []regions.ID, id regions.ID) []regions.ID {
 	return ids
 }
 
-// elected waits a while for a leader if this voter knows of none: whoever asks it then need not go round among voters that do not know either.
+// elected waits briefly for a leader if this voter knows none. The caller then need not try other voters that know none
+// either.
 func (n *Node) elected(ctx context.Context) {
 	timer := time.NewTimer(n.cfg.Heartbeat / 2)
 	defer timer.Stop()
@@ -171,7 +175,7 @@ func (n *Node) elected(ctx context.Context) {
 	}
 }
 
-// hint takes somebody's word for who leads, on a node that does not take part in the votes.
+// hint records another node's claim about the leader, for use on a node that is not a voter.
 func (n *Node) hint(leader regions.ID) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -180,7 +184,7 @@ func (n *Node) hint(leader regions.ID) {
 	}
 }
 
-// undone tells whether a proposal surely was not made: nobody was there to hear it.
+// undone tells whether a proposal was certainly not made, because no voter accepted the request.
 func undone(err error) bool {
 	var why *peer.Refusal
 	return peer.NeverSent(err) || errors.As(err, &why) && why.Kind != peer.Failed || errors.Is(err, errNotAsked)
@@ -212,7 +216,7 @@ func (n *Node) proposed(ctx context.Context, p proposal) (outcome, error) {
 // applyTimeout bounds how long the leader works on a proposal.
 const applyTimeout = 5 * time.Second
 
-// apply brings a command into force if this node leads. A restore is none for a control plane that runs.
+// apply commits a command if this node is the leader. It refuses Restore, which is not for a running control plane.
 func (n *Node) apply(ctx context.Context, c regions.Command) (outcome, error) {
 	if c.Restore != nil {
 		return outcome{
@@ -251,7 +255,7 @@ func (n *Node) apply(ctx context.Context, c regions.Command) (outcome, error) {
 		return outcome{}, err
 	}
 	n.metrics.commit.Observe((n.cfg.Clock() - start).Seconds())
-	if c.Renew == nil { // the others learn with the next entry that this one was agreed on, and all of them wait for it
+	if c.Renew == nil { // The other voters are waiting for this commit, and learn of it only with the next entry.
 		l.raft.Barrier(applyTimeout)
 	}
 	if why, _ := f.Response().(*regions.RefusedError); why != nil {
@@ -260,18 +264,19 @@ func (n *Node) apply(ctx context.Context, c regions.Command) (outcome, error) {
 	return outcome{}, nil
 }
 
-// probing is the question for a probe. Blank is what the asker would answer to it.
+// probing requests a probe. Blank is the sender's own probe.Blank.
 type probing struct {
 	asked
 	From  regions.ID `json:"from"`
 	Blank bool       `json:"blank"`
 }
 
-// probe is what a voter says of itself to one that finds its own folder empty, and to a leader that is to take it in.
+// probe is a voter's report on itself. A voter with an empty folder asks for it, and so does a leader that is about to
+// add the voter.
 type probe struct {
 	asked
 	Region regions.ID `json:"region"`
-	// Blank says that nothing was ever agreed on as far as this voter knows, and that it forgot nothing.
+	// Blank means that this voter knows of no commit, and has forgotten nothing.
 	Blank   bool   `json:"blank"`
 	Applied uint64 `json:"applied"`
 }
@@ -295,7 +300,7 @@ func (n *Node) probed(_ context.Context, in probing) (probe, error) {
 	return p, nil
 }
 
-// reached is an index of the leader's log before which everything that was ever agreed on lies.
+// reached is an index in the leader's log that covers every commit so far.
 type reached struct {
 	Index uint64 `json:"index"`
 }

@@ -6,8 +6,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Boottime tells the time since the machine was started, and goes on while it sleeps: a lease that was taken before a
-// suspension is over after it. Go's own monotonic clock may stand still meanwhile.
+// Boottime returns the time since the machine booted, including suspend. So a lease also expires during a suspend. Go's
+// monotonic clock may stop in that time.
 func Boottime() time.Duration {
 	var t unix.Timespec
 	if err := unix.ClockGettime(unix.CLOCK_BOOTTIME, &t); err != nil {

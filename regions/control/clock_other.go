@@ -4,8 +4,8 @@ package control
 
 import "time"
 
-// Boottime tells the time since this process was started. On systems other than Linux it may stand still while the machine
-// sleeps: they are for development.
+// Boottime returns the time since this process started. It may stop during suspend. Systems other than Linux are for
+// development only.
 func Boottime() time.Duration { return time.Since(started) }
 
 var started = time.Now()

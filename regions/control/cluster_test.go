@@ -22,7 +22,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	// Raft that was shut down may leave a future unanswered, and nobody can end the wait for it.
+	// After a shutdown raft may never resolve a future, and the wait for it cannot be cancelled.
 	goleak.VerifyTestMain(m,
 		goleak.IgnoreAnyFunction("github.com/shortline/shortline/regions/control.(*life).wait.func1"),
 		goleak.IgnoreAnyFunction("github.com/shortline/shortline/regions/control.(*life).close.func1"))
@@ -30,15 +30,15 @@ func TestMain(m *testing.M) {
 
 const (
 	testKey = "a cluster key of the tests"
-	// patience is how long a test waits for what has to come; it is never a measure.
+	// patience is how long a test waits for an expected event. It never measures speed.
 	patience = 60 * time.Second
 )
 
-// link is the way from one node to a voter: a proxy that can be cut, and can be long.
+// link is a proxy from one node to a voter. It can be cut and can add latency.
 type link struct {
 	l      net.Listener
 	target string
-	late   atomic.Int64 // nanoseconds that everything takes, one way
+	late   atomic.Int64 // one-way latency in nanoseconds
 
 	mu    sync.Mutex
 	cut   bool
@@ -138,7 +138,7 @@ type world struct {
 	addrs  map[regions.ID]string
 	links  map[string]*link // "from>to"
 	mu     sync.Mutex
-	nodes  map[string]*running // by name; a voter's is its region's; guarded by mu
+	nodes  map[string]*running // by name (a voter has its region's name); guarded by mu
 	tweak  func(*Config)
 	logged *testLog
 }
@@ -149,7 +149,7 @@ type running struct {
 	done chan error
 }
 
-// testLog keeps the log for when a test fails: the tests stop before all of raft does.
+// testLog keeps the log in case a test fails. Parts of raft outlive the test.
 type testLog struct {
 	mu  sync.Mutex
 	out []byte
@@ -162,7 +162,8 @@ func (l *testLog) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// The ports of voters, which are down at times: below those that kernels hand out to whoever dials, and those that other packages' tests use.
+// The voters' ports are unused while a voter is down. So they lie below the kernel's ephemeral ports, and below those
+// of other packages' tests.
 const firstPort, ports = 5000, 5000
 
 func newWorld(t *testing.T, voters ...regions.ID) *world {
@@ -220,7 +221,7 @@ func (w *world) config(name string, region regions.ID, voter bool) Config {
 	return c
 }
 
-// start runs a node; a name that is a region's makes it that region's voter.
+// start runs a node. A node that is named after a region is that region's voter.
 func (w *world) start(name string, region regions.ID) *running {
 	w.t.Helper()
 	return w.startWith(name, region, func(*Node) {})
@@ -264,14 +265,14 @@ func (w *world) halt(name string) {
 	}
 }
 
-// crash stops a node without any goodbye: it is cut off first.
+// crash stops a node without any handover, by cutting it off first.
 func (w *world) crash(name string) {
 	w.isolate(name, true)
 	w.halt(name)
 	w.isolate(name, false)
 }
 
-// isolate cuts all links from and to a node, or mends them.
+// isolate cuts or restores all links from and to a node.
 func (w *world) isolate(name string, cut bool) {
 	for key, l := range w.links {
 		var from, to string
@@ -293,7 +294,7 @@ func (w *world) wipe(name string) {
 	}
 }
 
-// until waits for what has to come.
+// until waits for a condition.
 func (w *world) until(what string, holds func() bool) {
 	w.t.Helper()
 	for end := time.Now().Add(patience); !holds(); {
@@ -336,7 +337,7 @@ func (w *world) propose(name string, c regions.Command) error {
 	return w.nodes[name].Propose(ctx, c)
 }
 
-// set proposes until it is known to be in force.
+// set retries a proposal until it has certainly taken effect.
 func (w *world) set(name string, c regions.Command) {
 	w.t.Helper()
 	for end, again := time.Now().Add(patience), false; ; again = true {
@@ -346,7 +347,7 @@ func (w *world) set(name string, c regions.Command) {
 		}
 		var refusal *regions.RefusedError
 		if again && errors.As(err, &refusal) && refusal.Rule == regions.RuleBootstrapped {
-			return // by the try whose outcome was unknown
+			return // done by an attempt whose outcome was unknown
 		}
 		if err != nil {
 			w.t.Fatalf("propose at %s: %v", name, err)

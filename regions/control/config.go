@@ -18,23 +18,25 @@ import (
 
 // Config says which node of which cluster this is.
 type Config struct {
-	// Cluster is the deployment's name: data and nodes of another are refused.
+	// Cluster is the deployment's name. Data and nodes of other deployments are refused.
 	Cluster string
 	Region  regions.ID
-	Node    string // of the node, for logs and the lease
-	// Voters are the addresses of the control ports, one a region. Every voter lists the same regions.
+	Node    string // the node's name, for logs and the lease
+	// Voters has the address of each region's control port. Every voter lists the same regions.
 	Voters map[regions.ID]string
 	// Voter says that this node is its region's voter. The others follow.
 	Voter bool
-	// Dir is the folder that the control state is kept in, made where it is missing.
+	// Dir is the folder for the control state. It is created if it is missing.
 	Dir string
 	// ClusterKeys are the secrets that all nodes have.
 	ClusterKeys peer.Keys
-	// Identity, where set, is shown and asked for on every connection; those without it are refused. A voter's is of its region.
+	// Identity, if set, enables mutual TLS on every connection. Peers without a certificate are refused. A voter's
+	// certificate must name its region.
 	Identity *pki.Identity
 
-	// Heartbeat is after how long without a leader a voter asks for votes (1 s), Election for how long it asks (1 s), LeaderLease
-	// after how long without a majority a leader gives up (0.5 s). Below that, ordinary distances and busy machines look like failures.
+	// Heartbeat is how long a voter waits without a leader before it asks for votes (1 s). Election is how long it asks
+	// (1 s). LeaderLease is how long a leader continues without a majority (0.5 s). With shorter times, normal
+	// distances and busy machines look like failures.
 	Heartbeat, Election, LeaderLease time.Duration
 	// SnapshotEvery is how many entries of the log a snapshot covers (4096).
 	SnapshotEvery uint64
@@ -88,7 +90,7 @@ func (c Config) Validate() error {
 	return errors.Join(faults...)
 }
 
-// sorted returns the regions of a map in order, so that whoever walks through it does so alike every time.
+// sorted returns a map's regions in order, so that iteration is deterministic.
 func sorted[V any](m map[regions.ID]V) []regions.ID {
 	ids := make([]regions.ID, 0, len(m))
 	for id := range m {

@@ -30,7 +30,7 @@ func TestEveryNodeFollows(t *testing.T) {
 		w.until(name+" is well", func() bool { return w.nodes[name].Check() == nil })
 	}
 
-	// The voter that it follows ends; it follows another, and is told of what comes.
+	// Its voter stops. It follows another one and still gets the changes.
 	w.halt("b")
 	w.set("b2", remark("three"))
 	w.allKnow("three", "a", "c", "a2", "b2")
@@ -48,7 +48,7 @@ func TestLeaderIsKilled(t *testing.T) {
 	}
 }
 
-// Voters miss a leader that is silent by themselves: here raft never would.
+// Voters notice a silent leader by themselves. In this test raft never would.
 func TestSilentLeaderIsMissed(t *testing.T) {
 	w := newWorld(t, "a", "b", "c")
 	for _, id := range []regions.ID{"a", "b", "c"} {
@@ -94,12 +94,12 @@ func TestLeaderStaysOutOfThePrimaryRegion(t *testing.T) {
 	w.until("another region leads", func() bool { return w.leader() != "a" })
 	w.halt("b")
 	w.until("the last other region leads", func() bool { return w.leader() == "c" })
-	w.crash("c") // no majority, and none needed for what is known
+	w.crash("c") // no majority is left, but reading the known state needs none
 	w.start("b", "b")
 	w.until("another region leads", func() bool { return w.leader() == "b" })
 }
 
-// Voters hear at once of what was agreed on, and not when raft comes round to telling them.
+// Voters learn of a commit at once, without waiting for raft's timer.
 func TestVotersHearAtOnce(t *testing.T) {
 	w := newWorld(t, "a", "b", "c")
 	for _, id := range []regions.ID{"a", "b", "c"} {
@@ -129,10 +129,10 @@ func TestLeadershipGoesToTheNearestVoter(t *testing.T) {
 	}
 }
 
-// The nodes of a coming primary ask for the lease before it is one. Without the leader's patience the rules would refuse them.
+// The next primary's nodes request the lease early. The rules would refuse them if the leader did not hold the request.
 func TestLeaseIsAskedForAhead(t *testing.T) {
 	w := three(t)
-	state := func() regions.State { return w.nodes[w.leader()].State() } // it knows what is in force
+	state := func() regions.State { return w.nodes[w.leader()].State() } // the leader is up to date
 	for _, id := range []regions.ID{"b", "c"} {
 		w.set("b", regions.Command{Sync: &regions.SyncChange{Move: regions.Grow, Region: id, Attempt: state().Attempt}})
 	}

@@ -1,9 +1,13 @@
-// Package control keeps the regions' agreed state: which region is primary, in which epoch, and who may confirm its writes.
-// One voter a region agrees on it through raft; every other node follows within a second; any node may propose a change.
-// On it stands the lease, without which no node acknowledges a write.
+// Package control keeps the regions' agreed state: which region is primary, in which epoch, and who may confirm its
+// writes. Each region has one voter, and the voters agree through raft. Every other node follows within a second. Any
+// node may propose a change. The package also provides the lease, which a node needs to acknowledge a write.
 //
-// It promises that the state changes through regions.Apply alone, in one order for everybody; that a node knows what it knew
-// after a restart, and says how fresh that is; that a voter which lost its disk neither votes nor leads until it has caught
-// up; and that nobody without the cluster key, or of another cluster, takes part. It decides nothing: it knows no database,
-// no health and no route.
+// It promises:
+//
+//   - Only regions.Apply changes the state, in the same order for everybody.
+//   - A node remembers the state across a restart, and reports how fresh it is.
+//   - A voter that lost its disk neither votes nor leads until it has caught up.
+//   - Only nodes of this cluster that have the cluster key take part.
+//
+// It decides nothing. It knows no databases, health or routes.
 package control

@@ -28,7 +28,7 @@ func (w *world) logHas(text string) bool {
 	return bytes.Contains(w.logged.out, []byte(text))
 }
 
-// short proposes with little patience.
+// short proposes with a short timeout.
 func (w *world) short(name string, c regions.Command) error {
 	ctx, cancel := context.WithTimeout(context.Background(), 500*time.Millisecond)
 	defer cancel()
@@ -68,11 +68,11 @@ func TestRestartOfAll(t *testing.T) {
 	w.set("b", remark("one"))
 	w.allKnow("one", "a", "b", "c", "a2")
 	renewals := func() uint64 { return w.nodes["c"].life.Load().ledger.get().State.Lease.Renewals }
-	before := renewals() // 40, or more where an answer came so late that one was asked for again
+	before := renewals() // 40, or more if a late response caused a retry
 	for _, name := range w.names() {
 		w.halt(name)
 	}
-	alone := w.start("a2", "a") // nobody to ask, and yet it knows what it knew
+	alone := w.start("a2", "a") // it can ask nobody, but still has its saved state
 	if s := alone.State(); s.ClusterID != "test-1" || s.Primary != "a" || !w.knows("a2", "one") {
 		t.Errorf("after a restart without anybody else: %+v", s)
 	}
@@ -91,8 +91,8 @@ func TestRestartOfAll(t *testing.T) {
 	}
 }
 
-// Something is committed that one voter lacks; then the disk of one of the two that have it is lost, and the other one
-// altogether. The one that lacks it must not be made the leader.
+// Two voters commit an entry that the third lacks. Then one of the two loses its disk, and the other dies. The voter
+// without the entry must not become leader.
 func TestControlStateSurvivesTheLossOfAVotersDisk(t *testing.T) {
 	w := newWorld(t, "a", "b", "c")
 	for _, id := range []regions.ID{"a", "b", "c"} {
@@ -133,7 +133,7 @@ func TestControlStateSurvivesTheLossOfAVotersDisk(t *testing.T) {
 	w.start(leader, regions.ID(leader))
 	w.allKnow("precious", "a", "b", "c")
 	w.until("it votes again", func() bool { return !n.keeper.voter().Rejoining })
-	// And now it is as good as any.
+	// Now it is a full voter again.
 	w.crash(leader)
 	w.set(lacks, remark("after"))
 	w.allKnow("after", wiped, lacks)
@@ -204,7 +204,7 @@ func TestFoldersOfOthersAreRefused(t *testing.T) {
 	}
 }
 
-// A voter with the log of another cluster that has the same name and key neither takes part nor is let in.
+// A voter with another cluster's log neither takes part nor is admitted, even if name and key are the same.
 func TestVoterOfAnotherClusterIsRefused(t *testing.T) {
 	other := newWorld(t, "a", "b", "c")
 	for _, id := range []regions.ID{"a", "b", "c"} {
@@ -262,7 +262,7 @@ func TestOutsidersAreRefused(t *testing.T) {
 			t.Errorf("%+v: %+v, %v; want %q", h, v, err, want)
 		}
 	}
-	// What answers without the key is found out by the caller.
+	// The caller detects a server that does not have the key.
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -289,7 +289,7 @@ func TestOutsidersAreRefused(t *testing.T) {
 	}
 }
 
-// Raft that is stuck in giving its leadership away is started anew.
+// Raft is restarted if it is stuck in a leadership transfer.
 func TestStuckRaftIsStartedAnew(t *testing.T) {
 	w := newWorld(t, "a")
 	n := w.startWith("a", "a", func(n *Node) { n.wedge.Store(true) })
@@ -346,7 +346,8 @@ func TestRestoreWithASoleVoter(t *testing.T) {
 		t.Error(err)
 	}
 
-	// The sole voter goes on alone; a follower takes that over; a voter from before is refused, and taken in once it is empty.
+	// The sole voter continues alone, and a follower adopts its state. A former voter is refused until its folder is
+	// empty.
 	w.start("c", "c")
 	w.set("c", remark("after"))
 	w.allKnow("after", "c", "b2")
@@ -373,7 +374,7 @@ func TestRestoreWithASoleVoter(t *testing.T) {
 	w.crash("c")
 	w.set("a", remark("without the sole voter"))
 
-	// From a backup, onto a folder that has nothing.
+	// Restore from a backup into an empty folder.
 	file := filepath.Join(t.TempDir(), "backup.json")
 	if err := os.WriteFile(file, text, 0o600); err != nil {
 		t.Fatal(err)
@@ -385,7 +386,7 @@ func TestRestoreWithASoleVoter(t *testing.T) {
 	}
 }
 
-// The state behaves as one register that everybody compares and sets, while leaders are cut off or die and come back.
+// The state behaves like one compare-and-set register, while leaders are cut off or die and come back.
 func TestRegisterIsLinearizable(t *testing.T) {
 	for _, kill := range []bool{false, true} {
 		t.Run(fmt.Sprintf("killed %v", kill), func(t *testing.T) { testRegister(t, kill) })
@@ -531,7 +532,7 @@ func testRegister(t *testing.T, kill bool) {
 	if kill {
 		return
 	}
-	// The check can fail: two are told that they made the same step.
+	// Prove that the check can fail: two clients succeed with the same step.
 	for _, op := range history {
 		if op.Output.(out).ok {
 			op.ClientId = clients
@@ -544,7 +545,7 @@ func testRegister(t *testing.T, kill bool) {
 	}
 }
 
-// What a leader has decided is brought before no other: it is in force in its own term, or not at all.
+// A leader's decision is never sent to another leader. It takes effect in its own term or not at all.
 func TestDecisionsOfAnEarlierTerm(t *testing.T) {
 	w := three(t)
 	old := w.leader()
@@ -590,7 +591,7 @@ func TestDecisionsOfAnEarlierTerm(t *testing.T) {
 	}
 }
 
-// silent is a future that raft, shut down, has forgotten.
+// silent is a future that raft forgot when it shut down.
 type silent chan struct{}
 
 func (s silent) Error() error { <-s; return nil }

@@ -12,10 +12,12 @@ import (
 // callTimeout bounds a short call to another voter.
 const callTimeout = 2 * time.Second
 
-// firstStart finds out, for a voter with an empty folder, whether the cluster is as new as it is. A voter that has lost its
-// disk must not begin anew: it would vote as if it had never agreed to anything, and what it had agreed to could be lost. So
-// it begins with the others only when enough of them have said, since it was started, that they know of nothing: what was ever
-// agreed on is known to a majority, so without this voter at least one of any len−majority+1 others has it. Else it rejoins.
+// firstStart finds out whether the cluster is new, for a voter with an empty folder. A voter that lost its disk must
+// not start afresh. It would vote as if it had never agreed to anything, and commits could be lost.
+//
+// So it starts a new cluster only if enough other voters have reported, since its start, that they are blank. Otherwise
+// it rejoins. A majority knows each commit. So even without this voter, at least one of any len−majority+1 others has
+// it.
 func (n *Node) firstStart(ctx context.Context) (rejoining bool, err error) {
 	need := len(n.cfg.Voters) - (len(n.cfg.Voters)/2 + 1) + 1
 	if len(n.cfg.Voters) == 1 {
@@ -47,7 +49,7 @@ func (n *Node) firstStart(ctx context.Context) (rejoining bool, err error) {
 	}
 }
 
-// isBlank notes that a voter knew of nothing at a time since this node was started.
+// isBlank records that a voter was blank at some time since this node started.
 func (n *Node) isBlank(id regions.ID) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -62,7 +64,7 @@ func (n *Node) countBlank() int {
 	return len(n.blank)
 }
 
-// askAll asks the other voters whether they know of anything, and names one that does and always did.
+// askAll asks the other voters whether they are blank. It returns one that has state and was never seen blank.
 func (n *Node) askAll(ctx context.Context) (known regions.ID) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
@@ -96,7 +98,7 @@ func (n *Node) askAll(ctx context.Context) (known regions.ID) {
 	return known
 }
 
-// probe asks a voter what it knows. blank is what this one knows.
+// probe asks a voter what it knows. blank says whether this voter is blank.
 func (n *Node) probe(ctx context.Context, id regions.ID, blank bool) (p probe, err error) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
@@ -107,9 +109,9 @@ func (n *Node) probe(ctx context.Context, id regions.ID, blank bool) (p probe, e
 	return p, err
 }
 
-// rejoin ends the quarantine of a voter that lost what it had agreed to: once its log has everything that the leader's had
-// at some moment since it began. A leader's log has all that was ever agreed on, as this voter had no part in its election. It
-// also waits until nobody can be counting a vote any more that this voter gave before its loss.
+// rejoin ends the quarantine of a voter that lost its log. The voter must first have everything that the leader had at
+// some moment since the voter started. The leader has every commit, because this voter took no part in its election.
+// rejoin also waits until no election can still count a vote that this voter cast before the loss.
 func (l *life) rejoin(ctx context.Context) error {
 	if !l.wire.rejoining.Load() {
 		return nil
@@ -140,7 +142,7 @@ func (l *life) rejoin(ctx context.Context) error {
 	}
 }
 
-// askBarrier returns an index that this voter has to reach, 0 where nobody can say.
+// askBarrier returns the index that this voter must reach, or 0 if no leader answers.
 func (n *Node) askBarrier(ctx context.Context) uint64 {
 	leader, _ := n.Leader()
 	addr, ok := n.cfg.Voters[leader]

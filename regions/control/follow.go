@@ -9,27 +9,28 @@ import (
 	"github.com/shortline/shortline/regions"
 )
 
-// followWait is how long a voter lets a follower wait for a change: as long as a node may believe in an old leader.
+// followWait is how long a voter lets a follower wait for a change. It bounds how long a node believes in a former
+// leader.
 const followWait = 900 * time.Millisecond
 
-// homeAgain is after how long a follower of another region's voter tries its own region's again.
+// homeAgain is how long a node follows another region's voter before it retries its own.
 const homeAgain = 15 * time.Second
 
-// follower asks for what comes after what it has.
+// follower requests a state newer than the one that the sender has.
 type follower struct {
 	asked
 	Index  uint64 `json:"index"`
 	WaitMS int64  `json:"wait_ms"`
 }
 
-// news is what a voter knows. State is nil where the follower has it.
+// news is a voter's response to a follower. State is nil if the follower already has it.
 type news struct {
 	asked
 	Index  uint64         `json:"index"`
 	State  *regions.State `json:"state,omitempty"`
 	Leader regions.ID     `json:"leader,omitempty"`
 	Term   uint64         `json:"term"`
-	// AgeMS is how long ago the voter heard of a leader, -1: never.
+	// AgeMS is how long ago the voter heard from a leader. -1 means never.
 	AgeMS int64 `json:"age_ms"`
 }
 
@@ -70,7 +71,8 @@ func (n *Node) tell(ctx context.Context, f follower) (news, error) {
 	return out, nil
 }
 
-// follow keeps up with the voters until ctx ends: with its own region's, while that answers and hears of a leader.
+// follow keeps up with the voters until ctx ends. It prefers its own region's voter, as long as that one answers and
+// has a leader.
 func (n *Node) follow(ctx context.Context) error {
 	order := first(sorted(n.cfg.Voters), n.cfg.Region)
 	at, away := 0, n.cfg.Clock()
@@ -103,14 +105,14 @@ func (n *Node) follow(ctx context.Context) error {
 
 var errLeaderless = errors.New("it hears of no leader")
 
-// followOnce asks one voter once, and takes over what it says.
+// followOnce sends one request to a voter, and adopts the response.
 func (n *Node) followOnce(ctx context.Context, id regions.ID) error {
 	ctx, cancel := context.WithTimeout(ctx, followWait+1500*time.Millisecond)
 	defer cancel()
 	v := n.View()
 	var out news
-	if err := n.client.Call(ctx, n.cfg.Voters[id], pathFollow, follower{n.asking(), v.Index, followWait.Milliseconds()},
-		&out); err != nil {
+	if err := n.client.Call(ctx, n.cfg.Voters[id], pathFollow,
+		follower{n.asking(), v.Index, followWait.Milliseconds()}, &out); err != nil {
 		return err
 	}
 	if why, _ := judge(n.hello(id), hello{Cluster: out.Cluster, ClusterID: out.ClusterID}); why != "" {

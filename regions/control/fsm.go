@@ -14,7 +14,7 @@ import (
 	"github.com/shortline/shortline/regions"
 )
 
-// kept is the form in which the state is kept on disk: in snapshots, in a node's folder, in backups.
+// kept is the state's format on disk: in snapshots, in a node's folder and in backups.
 type kept struct {
 	Format      int           `json:"format"`
 	Cluster     string        `json:"cluster"`
@@ -28,13 +28,13 @@ const keptFormat = 1
 // ledger is the state machine that raft drives.
 type ledger struct {
 	clock func() time.Duration
-	// changed is told of the state after each entry that changed it; renewal says that nothing but the lease did.
+	// changed is called after each entry that changed the state. renewal means that only the lease changed.
 	changed func(k kept, renewal bool)
 
 	mu      sync.Mutex
 	kept    kept                     // guarded by mu
-	renewed map[string]time.Duration // when each holder's last renewal was applied here, by the clock; guarded by mu
-	since   time.Duration            // renewals that are not in renewed were not applied after that; guarded by mu
+	renewed map[string]time.Duration // when each holder's last renewal was applied here; guarded by mu
+	since   time.Duration            // the latest time of any renewal that is not in renewed; guarded by mu
 }
 
 // Apply is part of raft.FSM. It returns nil or a *regions.RefusedError.
@@ -68,7 +68,8 @@ func (l *ledger) Apply(entry *raft.Log) any {
 	return nil
 }
 
-// lastRenewal is when a node's renewal was last applied here, "" for any: never before its holder noted the time.
+// lastRenewal returns when a node's last renewal was applied here. "" means any node. The result is never earlier than
+// the time that the holder noted.
 func (l *ledger) lastRenewal(node string) time.Duration {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -81,7 +82,7 @@ func (l *ledger) lastRenewal(node string) time.Duration {
 	return last
 }
 
-// forgetLocked drops the times of those that hold nothing any more.
+// forgetLocked drops the renewal times of nodes that no longer hold the lease.
 func (l *ledger) forgetLocked() {
 	maps.DeleteFunc(l.renewed, func(node string, at time.Duration) bool {
 		if _, holds := l.kept.State.Lease.Holders[node]; holds {
@@ -117,7 +118,7 @@ func (l *ledger) Restore(r io.ReadCloser) error {
 	return nil
 }
 
-// readKept reads what was kept, and checks that it is of a form that is known.
+// readKept reads a saved state, and checks that its format is known.
 func readKept(r io.Reader) (k kept, err error) {
 	if err := json.NewDecoder(r).Decode(&k); err != nil {
 		return k, fmt.Errorf("read the control state: %w", err)

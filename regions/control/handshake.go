@@ -16,15 +16,15 @@ import (
 	"github.com/shortline/shortline/regions"
 )
 
-// A connection between voters begins with a challenge on both sides, so that nobody takes part who does not have the cluster
-// key, and nobody is answered more than a hash before that:
+// A connection between voters begins with a mutual challenge. So only holders of the cluster key take part, and a
+// caller gets no more than a hash until it has proved the key:
 //
-//	caller:    magic, its nonce, its hello
-//	answerer:  its nonce, MAC("answer", both nonces, hello)
-//	caller:    MAC("call", both nonces, hello), with the key that the answerer used
-//	answerer:  what it has to say of the hello, with its own
+//	caller:   magic, its nonce, its hello
+//	answerer: its nonce, MAC("answer", both nonces, hello)
+//	caller:   MAC("call", both nonces, hello), with the key that the answerer used
+//	answerer: its verdict on the hello, and its own hello
 //
-// What follows is neither encrypted nor signed: for that there is Config.Identity.
+// Later traffic is neither encrypted nor signed, unless Config.Identity is set.
 const (
 	magic            = "SLRAFT1\n"
 	nonceSize        = 32
@@ -35,23 +35,23 @@ const (
 // ErrOutsider says that the other end of a connection does not have the cluster key.
 var ErrOutsider = errors.New("the other end does not have the same --cluster-key")
 
-// hello is who is calling, or answering.
+// hello identifies the caller or the answerer.
 type hello struct {
 	Cluster     string     `json:"cluster"`
 	ClusterID   string     `json:"cluster_id,omitempty"`  // "": not known yet
-	Incarnation uint64     `json:"incarnation,omitempty"` // how often it was restored by force, with 1; 0: not known yet
+	Incarnation uint64     `json:"incarnation,omitempty"` // 1 + the number of forced restores; 0: not known yet
 	From        regions.ID `json:"from"`
 	To          regions.ID `json:"to"`
 }
 
-// verdict is what is said of a hello: Why is "" where the connection may be used.
+// verdict is the response to a hello. Why is "" if the connection may be used.
 type verdict struct {
 	Hello hello  `json:"hello"`
 	Why   string `json:"why,omitempty"`
 }
 
-// judge tells why another end's hello does not fit to ours, or "". newer says that the other end is of a restored control
-// plane that took the place of ours.
+// judge tells why the peer's hello does not match ours, or returns "". newer means that the peer belongs to a restored
+// control plane that replaced ours.
 func judge(mine, theirs hello) (why string, newer bool) {
 	switch {
 	case theirs.Cluster != mine.Cluster:
@@ -72,13 +72,13 @@ func judge(mine, theirs hello) (why string, newer bool) {
 func mac(key []byte, side string, nonces, hello []byte) []byte {
 	sum := hmac.New(sha256.New, key)
 	for _, part := range [][]byte{[]byte("shortline raft " + side), nonces, hello} {
-		_ = binary.Write(sum, binary.BigEndian, uint64(len(part))) // a hash takes all
+		_ = binary.Write(sum, binary.BigEndian, uint64(len(part))) // writing to a hash never fails
 		sum.Write(part)
 	}
 	return sum.Sum(nil)
 }
 
-// call does the caller's half. The verdict's hello is known to be from somebody with one of the keys.
+// call performs the caller's half of the handshake. The verdict's sender has proved that it has one of the keys.
 func call(conn net.Conn, keys peer.Keys, mine hello) (verdict, error) {
 	var v verdict
 	if err := conn.SetDeadline(time.Now().Add(handshakeTimeout)); err != nil {
@@ -90,8 +90,9 @@ func call(conn net.Conn, keys peer.Keys, mine hello) (verdict, error) {
 	}
 	nonces := make([]byte, 2*nonceSize)
 	_, _ = rand.Read(nonces[:nonceSize]) // never returns an error
-	if _, err := conn.Write(append([]byte(magic), append(nonces[:nonceSize:nonceSize], frame(text)...)...)); err !=
-		nil {
+	if _, err := conn.Write(
+		append([]byte(magic), append(nonces[:nonceSize:nonceSize], frame(text)...)...),
+	); err != nil {
 		return v, err
 	}
 	answer := make([]byte, nonceSize+sha256.Size)
@@ -116,7 +117,7 @@ func call(conn net.Conn, keys peer.Keys, mine hello) (verdict, error) {
 	return v, conn.SetDeadline(time.Time{})
 }
 
-// answer does the other half, after the magic was read. say gives the verdict on a hello whose sender has the key.
+// answer performs the other half, after the magic was read. say judges the hello once its sender has proved the key.
 func answer(conn net.Conn, keys peer.Keys, say func(hello) verdict) (hello, error) {
 	var theirs hello
 	nonces := make([]byte, 2*nonceSize)

@@ -9,7 +9,8 @@ import (
 	"github.com/shortline/shortline/internal/peer"
 )
 
-// Voters whose keys are a step of a change apart take each other in, whoever calls; those without one in common do not.
+// Voters that are one step apart in a key rotation accept each other, whichever calls. Voters with no common key do
+// not.
 func TestHandshakeWhileKeysChange(t *testing.T) {
 	const old, next = "the old key of the cluster", "the new key of the cluster"
 	steps := []peer.Keys{{old}, {old, next}, {next, old}, {next}}

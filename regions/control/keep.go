@@ -17,8 +17,8 @@ import (
 
 // Files of a control folder, beside raft's own.
 const (
-	stateFile    = "state.json" // what this node knew last
-	voterFile    = "voter.json" // whose voter this is
+	stateFile    = "state.json" // this node's last known state
+	voterFile    = "voter.json" // the voter's cluster and region
 	raftFile     = "raft.db"
 	snapshotsDir = "snapshots"
 )
@@ -27,7 +27,7 @@ const (
 type voterState struct {
 	Cluster string     `json:"cluster"`
 	Region  regions.ID `json:"region"`
-	// Rejoining says that the voter lost what it had agreed to, and neither votes nor leads until it has caught up.
+	// Rejoining means that the voter lost its log. It neither votes nor leads until it has caught up.
 	Rejoining bool `json:"rejoining,omitempty"`
 }
 
@@ -87,7 +87,7 @@ func (k *keeper) last() kept {
 	return k.kept
 }
 
-// voter returns whose voter the folder is of; nil: of none.
+// voter returns the voter that owns the folder, or nil.
 func (k *keeper) voter() *voterState {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -104,8 +104,8 @@ func (k *keeper) setVoter(v voterState) error {
 	return nil
 }
 
-// run writes each change of what n knows, until ctx ends; then what there is. A folder that cannot be written costs what the
-// node would know after a restart before it hears of others, and nothing else.
+// run saves each change of n's state, and saves once more when ctx ends. A failed write does little harm: after a
+// restart, the node's state is stale until it hears from the others.
 func (k *keeper) run(ctx context.Context, n *Node) error {
 	for {
 		changed := n.Changed()
@@ -149,7 +149,7 @@ func readJSON(path string, into any) (found bool, err error) {
 	return true, json.Unmarshal(text, into)
 }
 
-// writeJSON replaces a file whole, and returns once that is on disk.
+// writeJSON replaces a file atomically, and returns once it is on disk.
 func writeJSON(path string, v any) error {
 	text, err := json.MarshalIndent(v, "", " ")
 	if err != nil {

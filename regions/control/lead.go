@@ -10,8 +10,8 @@ import (
 	"github.com/shortline/shortline/regions"
 )
 
-// lead does what falls to a leader beside proposals: it makes sure that it has applied all that was agreed on before it says
-// that it leads, gives the leadership to a region that is not the primary one, and takes in voters that are missing.
+// lead does a leader's work other than proposals. It applies all earlier commits before it reports that it leads. It
+// moves leadership out of the primary region, and it adds missing voters.
 func (l *life) lead(ctx context.Context) error {
 	beats, stop := l.observe(func(data any) bool {
 		switch data.(type) {
@@ -40,7 +40,7 @@ func (l *life) lead(ctx context.Context) error {
 	}
 }
 
-// observe returns what raft tells of itself and is wanted, until stop is called. What nobody takes in time is lost.
+// observe delivers the wanted raft observations until stop is called. They are dropped if the channel is full.
 func (l *life) observe(wanted func(data any) bool) (seen <-chan raft.Observation, stop func()) {
 	to := make(chan raft.Observation, 64)
 	observer := raft.NewObserver(to, false, func(o *raft.Observation) bool { return wanted(o.Data) })
@@ -71,14 +71,14 @@ func (l *life) isDown(id regions.ID) bool {
 	return l.down[id]
 }
 
-// duty is what a leader remembers between two looks.
+// duty is what a leader remembers between calls of look.
 type duty struct {
 	*life
-	stuck     time.Duration // since when it leads without being able to, 0: it is not so
-	next      time.Duration // when leadership may be given away, after a change of the primary or a try
-	failed    int           // how often that failed in a row
+	stuck     time.Duration // since when it has been leader but unable to commit; 0: it is not stuck
+	next      time.Duration // the earliest leadership transfer, after a change of the primary or an attempt
+	failed    int           // how many transfers failed in a row
 	nextCheck time.Duration // of the voters
-	// gone are voters that --control-voters does not name any more and that do not answer, with since when.
+	// gone has the silent voters that --control-voters no longer names, and since when.
 	gone map[regions.ID]time.Duration
 }
 
@@ -102,8 +102,8 @@ func (d *duty) look(ctx context.Context) error {
 	return nil
 }
 
-// begin takes the leadership up. A leader that was elected again while raft still believes that it is giving its leadership
-// away (hashicorp/raft#696) can do neither for good; then raft has to be started anew.
+// begin takes up the leadership. A leader can be re-elected while raft still believes that it is transferring
+// leadership (hashicorp/raft#696). It can then never lead or transfer, and raft must be restarted.
 func (d *duty) begin(ctx context.Context, now time.Duration) error {
 	term := d.raft.CurrentTerm()
 	err := d.barrier(ctx)
@@ -125,7 +125,7 @@ func (d *duty) begin(ctx context.Context, now time.Duration) error {
 	return nil
 }
 
-// barrier returns once everything that was agreed on before is applied here.
+// barrier returns once all earlier commits are applied here.
 func (l *life) barrier(ctx context.Context) error {
 	if l.n.wedge.Load() {
 		return raft.ErrLeadershipTransferInProgress
@@ -133,7 +133,7 @@ func (l *life) barrier(ctx context.Context) error {
 	return l.wait(ctx, l.raft.Barrier(applyTimeout), applyTimeout)
 }
 
-// wedged ends this life when it has been stuck for too long.
+// wedged ends this run of raft if it has been stuck for too long.
 func (d *duty) wedged(now time.Duration) error {
 	if d.stuck == 0 {
 		d.stuck = now
@@ -145,9 +145,9 @@ func (d *duty) wedged(now time.Duration) error {
 	return errWedged
 }
 
-// giveAway hands the leadership to a voter of another region while this one's is the primary: what watches over a region
-// should not go down with it. Nobody renews a lease meanwhile, so it is done quickly, and not while those who waited for a change of the primary
-// are served.
+// giveAway transfers leadership to another region if this one is primary. The controller should not fail together with
+// the region that it watches. No lease is renewed during a transfer. So it must be quick, and it waits until the
+// requests held by a change of the primary have been served.
 func (d *duty) giveAway(ctx context.Context, now time.Duration) error {
 	if s := d.n.View().State; s.Primary != d.n.cfg.Region || s.Operation != nil {
 		d.next = max(d.next, now+5*d.n.cfg.Heartbeat)
@@ -174,14 +174,15 @@ func (d *duty) giveAway(ctx context.Context, now time.Duration) error {
 	if err == nil || d.raft.State() != raft.Leader {
 		return nil
 	}
-	// Did it get stuck? If so, it stays so until it is found out.
+	// Check whether raft got stuck. It would not recover by itself.
 	if errors.Is(d.barrier(ctx), raft.ErrLeadershipTransferInProgress) {
 		d.life.term.Store(0)
 	}
 	return nil
 }
 
-// heir is the nearest voter of another region: the one that answers first, or after failures the next ones in turn.
+// heir returns the nearest voter of another region, which is the first to answer. After failed transfers it returns the
+// next ones in turn.
 func (d *duty) heir(ctx context.Context) (nearest regions.ID, ok bool) {
 	f := d.raft.GetConfiguration()
 	if f.Error() != nil {
@@ -213,8 +214,9 @@ func (d *duty) heir(ctx context.Context) (nearest regions.ID, ok bool) {
 	return nearest, nearest != ""
 }
 
-// reconcile takes in a voter of the flags that has no vote: first without one, and with it once it has caught up. One that the
-// flags do not have any more keeps its vote until people take the control state apart: flags differ for a while in every change of them.
+// reconcile adds a voter that the flags name and that has no vote yet. It joins without a vote, and gets one when it
+// has caught up. A voter that the flags no longer name keeps its vote while it answers, because nodes' flags differ for
+// a while during every change. See remove.
 func (d *duty) reconcile(ctx context.Context) {
 	f := d.raft.GetConfiguration()
 	if f.Error() != nil {
@@ -249,11 +251,11 @@ func (d *duty) reconcile(ctx context.Context) {
 	d.remove(ctx, has)
 }
 
-// removeAfter is for how many heartbeats a voter that nobody names any more must not have answered until it is removed: while nodes
-// are restarted with other voters one by one, some still name it.
+// removeAfter is how many heartbeats a voter that is no longer named must be silent before it is removed. During a
+// rolling restart with a new list of voters, some nodes still name it.
 const removeAfter = 30
 
-// remove ends the vote of one that the settings do not name any more and that is gone; until then it counts for the majority.
+// remove removes a silent voter that the settings no longer name. Until then it counts towards the majority.
 func (d *duty) remove(ctx context.Context, has map[regions.ID]raft.ServerSuffrage) {
 	if d.gone == nil {
 		d.gone = map[regions.ID]time.Duration{}

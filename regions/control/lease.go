@@ -22,8 +22,9 @@ var ErrNoLease = errors.New("this node does not hold the lease")
 type LeaseConfig struct {
 	Region regions.ID
 	Node   string // unique in the cluster
-	// TTL is how long a renewal lasts, from before it was asked for (1.5 s). Every is how often it is renewed (0.4 s). Margin is
-	// how much before its end the lease is not used any more: longer than anything takes between a check and what rests on it (0.1 s).
+	// TTL is how long a renewal lasts, counted from before the request (1.5 s). Every is the interval between renewals
+	// (0.4 s). Margin is the unused time at the end of the lease (0.1 s). It must exceed the time between a check and
+	// any action that relies on it.
 	TTL, Every, Margin time.Duration
 
 	Clock      func() time.Duration  // nil: Boottime
@@ -64,16 +65,16 @@ func (c LeaseConfig) withDefaults() LeaseConfig {
 	return c
 }
 
-// Plane is the agreed state as a lease needs it; a Node is one.
+// Plane is the part of the control plane that a lease needs. Node implements it.
 type Plane interface {
 	State() regions.State
 	Changed() <-chan struct{}
 	Propose(ctx context.Context, c regions.Command) error
 }
 
-// Lease is this node's right to acknowledge writes: for a while after each renewal that was agreed on, counted from before it
-// was asked for. It renews while its region is primary and nothing is under way that takes that from it, and gives the lease
-// back when something is. It asks ahead when its region is about to become primary.
+// Lease is this node's right to acknowledge writes. It lasts for a while after each committed renewal, counted from
+// before the request. The node renews it while its region is primary, and surrenders it when an operation begins to
+// move the primary. The node asks early if its region is about to become primary.
 type Lease struct {
 	cfg   LeaseConfig
 	plane Plane
@@ -81,8 +82,8 @@ type Lease struct {
 
 	grant atomic.Pointer[grant] // what is held; nil: nothing
 	mu    sync.Mutex
-	ended uint64        // the greatest epoch whose lease was given back: a late answer does not bring it back; guarded by mu
-	given chan struct{} // closed and replaced when the lease is given after it was not held; guarded by mu
+	ended uint64        // the greatest surrendered epoch, which no late response revives; guarded by mu
+	given chan struct{} // closed and replaced whenever the node gains the lease; guarded by mu
 
 	renewals *prometheus.CounterVec
 	took     prometheus.Histogram
@@ -116,7 +117,8 @@ func NewLease(cfg LeaseConfig, plane Plane) (*Lease, error) {
 	return l, nil
 }
 
-// Check returns the epoch in which this node may acknowledge writes now, or an error that wraps ErrNoLease. It does not block.
+// Check returns the epoch in which this node may acknowledge writes now, or an error that wraps ErrNoLease. It does not
+// block.
 func (l *Lease) Check() (epoch uint64, err error) {
 	g := l.grant.Load()
 	if g == nil {
@@ -129,7 +131,7 @@ func (l *Lease) Check() (epoch uint64, err error) {
 	return g.epoch, nil
 }
 
-// why tells why nothing is held.
+// why explains why the lease is not held.
 func (l *Lease) why() error {
 	s := l.plane.State()
 	switch {
@@ -143,7 +145,7 @@ func (l *Lease) why() error {
 	return fmt.Errorf("%w: it is being asked for", ErrNoLease)
 }
 
-// Remaining tells for how long the lease lasts without another renewal.
+// Remaining returns how long the lease lasts without another renewal.
 func (l *Lease) Remaining() time.Duration {
 	g := l.grant.Load()
 	if g == nil {
@@ -152,18 +154,19 @@ func (l *Lease) Remaining() time.Duration {
 	return max(0, g.until-l.cfg.Clock())
 }
 
-// Given returns a channel that is closed when this node gets the lease next time, after it did not hold it.
+// Given returns a channel that is closed the next time this node gains the lease. Renewing a valid lease does not
+// count.
 func (l *Lease) Given() <-chan struct{} {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.given
 }
 
-// maxRenewals is how many renewals may be under way at once: while one waits for a leader that is gone, the next may find the
-// new one.
+// maxRenewals is how many renewals may be in flight. While one waits for a dead leader, the next may find the new one.
 const maxRenewals = 3
 
-// Run renews the lease until ctx ends, and then gives it back: whoever acknowledges writes must have stopped by then.
+// Run renews the lease until ctx ends, and then surrenders it. The caller must have stopped acknowledging writes by
+// then.
 func (l *Lease) Run(ctx context.Context) error {
 	var all sync.WaitGroup
 	defer func() {
@@ -177,7 +180,7 @@ func (l *Lease) Run(ctx context.Context) error {
 	slots := make(chan struct{}, maxRenewals)
 	for asked := (claim{}); ; {
 		changed := l.plane.Changed()
-		g := l.grant.Load() // before the state, which then is no older than what it was given in
+		g := l.grant.Load() // first, so that the state is at least as new as the grant
 		s := l.plane.State()
 		claims := claim{epoch: s.Coming(l.cfg.Region)} // the leader answers once the region is primary
 		if s.TakesWrites(l.cfg.Region, s.PrimaryEpoch) {
@@ -196,14 +199,15 @@ func (l *Lease) Run(ctx context.Context) error {
 			return nil
 		case <-changed:
 		case <-ticker.C:
-			if claims.epoch != 0 { // ahead, too, or most of the lease has passed when it comes
+			if claims.epoch != 0 { // repeat an early request too, or the lease arrives nearly expired
 				l.ask(ctx, &all, slots, claims.epoch)
 			}
 		}
 	}
 }
 
-// claim is what this node may ask for: the lease of an epoch in which its region is primary, or is about to be; epoch 0: nothing.
+// claim is the lease that this node may request: that of an epoch in which its region is primary, or is about to be.
+// Epoch 0 means none.
 type claim struct {
 	epoch   uint64
 	primary bool
@@ -223,11 +227,11 @@ func (l *Lease) ask(ctx context.Context, all *sync.WaitGroup, slots chan struct{
 	})
 }
 
-// renew asks for the lease once. The time is noted before the question, so that it ends here before anybody who knows of the
-// renewal takes it to have ended.
+// renew requests the lease once. It notes the time before the request. So the lease ends here before any node that saw
+// the renewal considers it expired.
 func (l *Lease) renew(ctx context.Context, epoch uint64) {
 	t0 := l.cfg.Clock()
-	ctx, cancel := context.WithTimeout(ctx, l.cfg.TTL) // an answer after that is of no use
+	ctx, cancel := context.WithTimeout(ctx, l.cfg.TTL) // a later response is useless
 	defer cancel()
 	err := l.plane.Propose(ctx, regions.Command{At: time.Now(), By: l.cfg.Node,
 		Renew: &regions.Renew{Region: l.cfg.Region, Epoch: epoch, Node: l.cfg.Node, TTLMS: l.cfg.TTL.Milliseconds()}})
@@ -246,7 +250,7 @@ func (l *Lease) renew(ctx context.Context, epoch uint64) {
 	}
 }
 
-// extend takes a renewal over, unless the lease was given back since it was asked for.
+// extend applies a renewal, unless the lease was surrendered after the request.
 func (l *Lease) extend(epoch uint64, until time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -264,7 +268,7 @@ func (l *Lease) extend(epoch uint64, until time.Duration) {
 	}
 }
 
-// giveUp ends the lease of an epoch for good.
+// giveUp ends an epoch's lease permanently.
 func (l *Lease) giveUp(epoch uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -275,8 +279,8 @@ func (l *Lease) giveUp(epoch uint64) {
 	}
 }
 
-// surrender tells the others that the lease is not used any more, so that nobody waits for its end. Whether it is heard or not,
-// it is not used any more.
+// surrender tells the others that the lease is no longer used, so that nobody waits for it to expire. The node stops
+// using it even if the message is lost.
 func (l *Lease) surrender(ctx context.Context, epoch uint64) {
 	l.giveUp(epoch)
 	ctx, cancel := context.WithTimeout(ctx, l.cfg.TTL)

@@ -13,7 +13,7 @@ import (
 	"github.com/shortline/shortline/regions"
 )
 
-// court is an agreed state without raft, in virtual time: what is proposed takes a while to arrive, and so does the answer.
+// court is an agreed state without raft, in virtual time. Proposals and responses take a while to arrive.
 type court struct {
 	mu      sync.Mutex
 	state   regions.State
@@ -67,7 +67,7 @@ func (c *court) delay() time.Duration {
 	return time.Duration(c.rng.Int64N(int64(c.slowest)))
 }
 
-// seat is how one node sees the court. While it is cut off it hears of nothing and is not heard.
+// seat is one node's view of the court. While it is cut off, nothing passes in either direction.
 type seat struct {
 	*court
 	mu  sync.Mutex
@@ -137,8 +137,8 @@ func (s *seat) Propose(ctx context.Context, c regions.Command) error {
 	return nil
 }
 
-// trial lets an operation begin at some moment, waits as a controller has to, and reports a node that still would acknowledge
-// writes of the old epoch.
+// trial begins an operation at some moment, and waits as a controller must. It reports a node that would still
+// acknowledge writes of the old epoch.
 func trial(t *testing.T, seed uint64) (broken string) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCourt(t, seed, time.Second)
@@ -176,7 +176,8 @@ func trial(t *testing.T, seed uint64) (broken string) {
 				Intent: &regions.Intent{Kind: kind, To: to, Epoch: 2, From: "a", Members: []regions.ID{"b", "c"}},
 			})
 
-		wait := regions.Policy{}.WithDefaults().For(c.now().Lease).LeaseWait() // by the controller's clock, which is the true one here
+		// The wait uses the controller's clock, which is the true one here.
+		wait := regions.Policy{}.WithDefaults().For(c.now().Lease).LeaseWait()
 		c.mu.Lock()
 		renewed := c.renewed
 		c.mu.Unlock()
@@ -203,9 +204,9 @@ func trial(t *testing.T, seed uint64) (broken string) {
 	return broken
 }
 
-// Nobody acknowledges anything any more when a controller has waited, whatever is delayed or cut off.
+// After a controller's wait no node acknowledges anything, whatever is delayed or cut off.
 func TestLeaseEndsBeforeItIsTakenToHaveEnded(t *testing.T) {
-	for seed := uint64(100); seed < 140; seed++ { // in several of these an answer comes after the lease was given back
+	for seed := uint64(100); seed < 140; seed++ { // in several of these, a response arrives after the surrender
 		if broken := trial(t, seed); broken != "" {
 			t.Fatal(broken)
 		}
@@ -238,7 +239,7 @@ func TestLeaseIsHeldWhileItIsRenewed(t *testing.T) {
 			time.Sleep(100 * time.Millisecond)
 		}
 
-		// Nobody can be asked for 5 s: the pause of an election. It lapses, and is taken up again in the same epoch.
+		// No leader answers for 5 s, as in an election. The lease lapses, and is regained in the same epoch.
 		s.set(true)
 		time.Sleep(1500 * time.Millisecond)
 		if _, err := l.Check(); !errors.Is(err, ErrNoLease) || l.Remaining() != 0 {
@@ -263,7 +264,8 @@ func TestLeaseIsHeldWhileItIsRenewed(t *testing.T) {
 		c.must(t, regions.Command{Abort: &regions.Abort{Epoch: 2}})
 		c.must(t, regions.Command{NewPrimary: &regions.NewPrimary{Region: "a", Promotion: regions.Promotion{Epoch: 3}}})
 		time.Sleep(200 * time.Millisecond)
-		if epoch, err := l.Check(); err != nil || epoch != 3 { // the primary is confirmed, what is left of the operation holds nobody up
+		// The primary is confirmed, so the rest of the operation delays nobody.
+		if epoch, err := l.Check(); err != nil || epoch != 3 {
 			t.Errorf("while the operation ends: epoch %d, %v", epoch, err)
 		}
 		c.must(t, regions.Command{Finish: &regions.Finish{Epoch: 3}})

@@ -12,14 +12,14 @@ import (
 
 type hclogger = hclog.Logger
 
-// raftLog passes raft's log on. What raft takes for news is of interest to those who look for a fault, so Info becomes Debug.
+// raftLog forwards raft's log messages. Its Info messages matter only for debugging, so they become Debug.
 func raftLog(log *slog.Logger) hclog.Logger {
 	l := hclog.NewInterceptLogger(&hclog.LoggerOptions{Output: io.Discard, Level: hclog.Off})
 	l.RegisterSink(sink{log})
 	return l
 }
 
-// repeated is what raft says again and again while a voter is away; that it is, is said once by life.beat.
+// repeated lists the messages that raft repeats while a voter is away. life.beat reports the absence once.
 var repeated = []string{"failed to heartbeat", "failed to appendEntries", "failed to contact",
 	"failed to make requestVote", "failed to make requestPreVote",
 	"failed to pipeline", "Election timeout reached", "heartbeat timeout reached", "pre-vote", "rejecting",

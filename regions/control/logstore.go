@@ -12,19 +12,20 @@ import (
 	"go.etcd.io/bbolt"
 )
 
-// logStore keeps raft's log, and the few values that a voter must not forget, in one bbolt file. It is of the form that
-// github.com/hashicorp/raft-boltdb writes, so that either opens the other's files. Every write is on disk when it returns.
+// logStore keeps raft's log, and the few values that a voter must not forget, in one bbolt file. It uses the format of
+// github.com/hashicorp/raft-boltdb, so each can open the other's files. Every write is on disk when it returns.
 type logStore struct{ db *bbolt.DB }
 
 var (
-	bucketLogs = []byte("logs") // raft.Log in MessagePack, by index in eight bytes, big end first
+	bucketLogs = []byte("logs") // raft.Log in MessagePack, by index (eight bytes, big-endian)
 	bucketConf = []byte("conf")
 )
 
-// errNoValue says that a value was never set. Raft knows it by these words.
+// errNoValue means that a value was never set. Raft recognises it by its text.
 var errNoValue = errors.New("not found")
 
-// openLogStore opens the file, or makes it. Another process that has it open is bbolt's ErrTimeout after two seconds.
+// openLogStore opens or creates the file. If another process has it open, it returns bbolt's ErrTimeout after two
+// seconds.
 func openLogStore(dir string) (*logStore, error) {
 	db, err := bbolt.Open(filepath.Join(dir, raftFile), 0o600,
 		&bbolt.Options{Timeout: 2 * time.Second, FreelistType: bbolt.FreelistMapType})
@@ -44,7 +45,7 @@ func openLogStore(dir string) (*logStore, error) {
 
 func (s *logStore) Close() error { return s.db.Close() }
 
-// FirstIndex is 0 for an empty log; part of raft.LogStore, as are the next ones.
+// FirstIndex returns 0 for an empty log. It and the following methods implement raft.LogStore.
 func (s *logStore) FirstIndex() (uint64, error) { return s.end((*bbolt.Cursor).First) }
 
 func (s *logStore) LastIndex() (uint64, error) { return s.end((*bbolt.Cursor).Last) }
@@ -76,7 +77,7 @@ func (s *logStore) StoreLog(log *raft.Log) error { return s.StoreLogs([]*raft.Lo
 
 func (s *logStore) StoreLogs(logs []*raft.Log) error {
 	form := new(codec.MsgpackHandle)
-	form.TimeNotBuiltin = true // times as all versions of the library have written them
+	form.TimeNotBuiltin = true // the time format that all versions of the library have written
 	return s.db.Update(func(tx *bbolt.Tx) error {
 		bucket := tx.Bucket(bucketLogs)
 		for _, log := range logs {
@@ -92,7 +93,7 @@ func (s *logStore) StoreLogs(logs []*raft.Log) error {
 	})
 }
 
-// DeleteRange deletes the entries from first up to and with last.
+// DeleteRange deletes the entries from first to last, inclusive.
 func (s *logStore) DeleteRange(first, last uint64) error {
 	return s.db.Update(func(tx *bbolt.Tx) error {
 		cursor := tx.Bucket(bucketLogs).Cursor()
@@ -105,7 +106,7 @@ func (s *logStore) DeleteRange(first, last uint64) error {
 	})
 }
 
-// Set is part of raft.StableStore, as are the next ones.
+// Set and the following methods implement raft.StableStore.
 func (s *logStore) Set(name, value []byte) error {
 	return s.db.Update(func(tx *bbolt.Tx) error { return tx.Bucket(bucketConf).Put(name, value) })
 }
@@ -116,7 +117,7 @@ func (s *logStore) Get(name []byte) (value []byte, err error) {
 		if found == nil {
 			return errNoValue
 		}
-		value = append([]byte{}, found...) // found is only valid in here
+		value = append([]byte{}, found...) // found is valid only inside the transaction
 		return nil
 	})
 	return value, err
@@ -135,5 +136,5 @@ func (s *logStore) GetUint64(name []byte) (uint64, error) {
 	return binary.BigEndian.Uint64(value), nil
 }
 
-// key writes a number so that the order of the bytes is that of the numbers.
+// key encodes a number so that the bytes sort like the numbers.
 func key(n uint64) []byte { return binary.BigEndian.AppendUint64(nil, n) }

@@ -8,8 +8,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// TestReleasedVoterGoesOn starts a voter on the folder that the first release left: testdata/released is that of "a",
-// alone, whose log ends with the remark "kept".
+// TestReleasedVoterGoesOn starts a voter on a folder that the first release wrote. testdata/released belongs to the
+// sole voter "a". Its log ends with the remark "kept".
 func TestReleasedVoterGoesOn(t *testing.T) {
 	w := newWorld(t, "a")
 	if err := os.CopyFS(w.folder("a"), os.DirFS("testdata/released")); err != nil {
@@ -45,7 +45,7 @@ func TestLogStore(t *testing.T) {
 		t.Errorf("an entry that is not there: %v", err)
 	}
 	var logs []*raft.Log
-	for i := range uint64(300) { // over the border of a byte
+	for i := range uint64(300) { // more than one byte can count
 		logs = append(logs, &raft.Log{Index: i + 1, Term: 7, Data: []byte{byte(i)}})
 	}
 	if err := errors.Join(s.StoreLogs(logs), s.DeleteRange(1, 9), s.DeleteRange(291, 400)); err != nil {

@@ -56,7 +56,7 @@ func newMetrics(n *Node) *metrics {
 	return m
 }
 
-// votes counts those that have a vote.
+// votes counts the members that have a vote.
 func (n *Node) votes() (all int) {
 	l := n.life.Load()
 	if l == nil {
@@ -74,7 +74,7 @@ func (n *Node) votes() (all int) {
 	return all
 }
 
-// Gauges of the agreed state; of_region is the region that it is about, not that of the node that tells it.
+// Gauges of the agreed state. of_region is the region that a gauge describes, not the reporting node's region.
 var (
 	descEpoch = gauge.Desc("shortline_control_epoch",
 		"The newest epoch, as far as it is known here; 0: nothing is known.")
@@ -94,7 +94,7 @@ var (
 		"of_region")
 )
 
-// tellState reads the agreed state when it is asked, at every node that follows it.
+// tellState reports the agreed state at each scrape, on every node that follows it.
 func (n *Node) tellState(out gauge.Out) {
 	s := n.State()
 	out.Set(descEpoch, float64(s.Epoch))

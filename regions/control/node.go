@@ -17,10 +17,10 @@ import (
 	"github.com/shortline/shortline/regions"
 )
 
-// View is what a node knows of the agreed state. It is not changed once it was returned.
+// View is what a node knows of the agreed state. It is immutable.
 type View struct {
 	State regions.State
-	// Index grows with every change other than a renewal of the lease, Incarnation with every restore by force.
+	// Index grows with every change except a lease renewal. Incarnation grows with every forced restore.
 	Index, Incarnation uint64
 }
 
@@ -46,24 +46,24 @@ type Node struct {
 	view     atomic.Pointer[View]
 	mu       sync.Mutex
 	changed  chan struct{}       // closed at the next change and replaced; guarded by mu
-	heard    heard               // guarded by mu; of a node that is no voter
-	deciding bool                // this voter has not found out yet whether the cluster is new; guarded by mu
-	blank    map[regions.ID]bool // voters that knew of nothing since this node was started; guarded by mu
-	foreign  string              // why this node's data does not fit to the others', "" if it does; guarded by mu
+	heard    heard               // guarded by mu; used if the node is not a voter
+	deciding bool                // this voter does not know yet whether the cluster is new; guarded by mu
+	blank    map[regions.ID]bool // voters seen blank since this node started; guarded by mu
+	foreign  string              // why this node's data does not match the others', or ""; guarded by mu
 
-	wedge atomic.Bool // of tests: raft behaves as in hashicorp/raft#696
-	mute  bool        // of tests: raft says by itself only with the next entry what was agreed on
-	// slack is by how much longer raft waits for a leader than this voter does; tests have it wait for ever.
+	wedge atomic.Bool // for tests: raft behaves as in hashicorp/raft#696
+	mute  bool        // for tests: raft announces a commit only with the next entry
+	// slack is the factor by which raft waits longer for a leader than this voter does. Tests make it wait forever.
 	slack time.Duration
 
-	// life is the raft that runs, nil while none does. incoming are voters' connections for it.
+	// life is the running raft, or nil. incoming carries other voters' connections to it.
 	life     atomic.Pointer[life]
 	incoming chan net.Conn
 }
 
-// heard is what a follower was told last.
+// heard is the last report that a follower received.
 type heard struct {
-	at      time.Duration // by the clock, when what was told was surely in force; 0: never
+	at      time.Duration // when the report was certainly current, by the clock; 0: never
 	leader  regions.ID
 	term    uint64
 	lastErr error
@@ -84,8 +84,7 @@ func New(cfg Config) (*Node, error) {
 		return nil, err
 	}
 	n := &Node{cfg: cfg, log: cfg.Log.With("part", "control"), client: client, verifier: verifier,
-		mux:     http.NewServeMux(),
-		changed: make(chan struct{}), incoming: make(chan net.Conn), deciding: cfg.Voter,
+		mux: http.NewServeMux(), changed: make(chan struct{}), incoming: make(chan net.Conn), deciding: cfg.Voter,
 		blank: map[regions.ID]bool{}, slack: 2}
 	if n.keeper, err = openKeeper(cfg); err != nil {
 		return nil, err
@@ -97,14 +96,14 @@ func New(cfg Config) (*Node, error) {
 	return n, nil
 }
 
-// Run takes part until ctx ends. A voter needs a listener, which is closed; the others need none.
+// Run takes part in the control plane until ctx ends. A voter needs a listener, which Run closes. Other nodes pass nil.
 func (n *Node) Run(ctx context.Context, l net.Listener) error {
 	if n.cfg.Voter != (l != nil) {
 		return errors.New("a voter needs a listener, and no other node does")
 	}
 	defer n.client.Close()
 	group, alive := errgroup.WithContext(ctx)
-	// Calls and connections of others are answered until this node's own part is over: it hands its leadership over.
+	// Keep serving other nodes until this node's own part has ended, because it hands over leadership on the way.
 	answering, stopAnswering := context.WithCancel(context.WithoutCancel(ctx))
 	defer stopAnswering()
 	stop := context.AfterFunc(alive, func() {
@@ -141,14 +140,15 @@ func (n *Node) Run(ctx context.Context, l net.Listener) error {
 // View returns what is known now. Before anything is known its State has no ClusterID.
 func (n *Node) View() View { return *n.view.Load() }
 
-// Changed returns a channel that is closed at the next change other than a renewal of the lease, of the state or, on a voter, of who leads.
+// Changed returns a channel that is closed at the next change of the state, except a lease renewal. On a voter, a
+// change of leader closes it too.
 func (n *Node) Changed() <-chan struct{} {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.changed
 }
 
-// publish makes a view the known one, unless a newer is known.
+// publish makes a view the current one, unless the current one is newer.
 func (n *Node) publish(v View, quiet bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -161,13 +161,13 @@ func (n *Node) publish(v View, quiet bool) {
 	}
 }
 
-// stir wakes who waits for a change; n.mu is held.
+// stir wakes the goroutines that wait for a change. The caller holds n.mu.
 func (n *Node) stir() {
 	close(n.changed)
 	n.changed = make(chan struct{})
 }
 
-// turned says that another voter leads, or none.
+// turned signals that the leader has changed or is gone.
 func (n *Node) turned() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -188,7 +188,8 @@ func (n *Node) Leader() (leader regions.ID, term uint64) {
 // State returns the State of View.
 func (n *Node) State() regions.State { return n.view.Load().State }
 
-// Leading returns the term in which this node leads and has applied all that was agreed on before; ok is false while it does not.
+// Leading returns the term in which this node leads. ok is true only if it is the leader and has applied all earlier
+// commits.
 func (n *Node) Leading() (term uint64, ok bool) {
 	if l := n.life.Load(); l != nil {
 		return l.leads()
@@ -196,8 +197,9 @@ func (n *Node) Leading() (term uint64, ok bool) {
 	return 0, false
 }
 
-// Renewed tells how long ago this voter applied the last renewal of the lease by a node, "" for any; where it knows of none,
-// since when it could have. Whoever holds the lease noted the time before that. It is 0 on a node that is no voter.
+// Renewed returns how long ago this voter applied a node's last lease renewal. "" means any node. If it knows of no
+// renewal, it counts from the latest time at which there could have been one. The holder noted its own time before
+// that. Renewed returns 0 on a node that is not a voter.
 func (n *Node) Renewed(node string) time.Duration {
 	if l := n.life.Load(); l != nil {
 		return n.cfg.Clock() - l.ledger.lastRenewal(node)
@@ -205,7 +207,7 @@ func (n *Node) Renewed(node string) time.Duration {
 	return 0
 }
 
-// Age tells how old what this node knows may be; ok is false if it never heard of a leader.
+// Age returns how stale this node's state may be. ok is false if it has never heard from a leader.
 func (n *Node) Age() (age time.Duration, ok bool) {
 	if l := n.life.Load(); l != nil {
 		return l.contact()
@@ -215,7 +217,7 @@ func (n *Node) Age() (age time.Duration, ok bool) {
 	return n.cfg.Clock() - n.heard.at, n.heard.at != 0
 }
 
-// maxAge is past which a node says that it does not know the control state.
+// maxAge is the age above which a node reports that it does not know the control state.
 const maxAge = 5 * time.Second
 
 // Check tells why this node does not know the control state at the moment, or nil.
@@ -242,7 +244,7 @@ func (n *Node) Check() error {
 // Verifier checks calls from other nodes, for handlers of Handle.
 func (n *Node) Verifier() *peer.Verifier { return n.verifier }
 
-// Handle adds a call that this node answers on its control port if it is a voter. It is called before Run.
+// Handle adds a handler to the control port, which only a voter serves. Call it before Run.
 func (n *Node) Handle(path string, h http.Handler) { n.mux.Handle(path, h) }
 
 // setForeign notes, once, that this node must not take part.

@@ -13,21 +13,21 @@ import (
 	"github.com/shortline/shortline/regions"
 )
 
-// maxStrangers bounds the connections that have not said yet what they are; more are closed at once.
+// maxStrangers bounds the connections that have not identified themselves yet. Further ones are closed at once.
 const maxStrangers = 128
 
-// port is the control port: connections between voters and signed calls arrive at one address, told apart by their first
-// bytes, so that a voter has one address in everybody's flags.
+// port is the control port. It takes both raft connections and signed calls, and tells them apart by their first bytes.
+// So the flags need only one address for each voter.
 type port struct {
 	identity *pki.Identity // nil: no TLS
-	// answer does the rest of a voter's handshake; region is that of its certificate, "" without TLS.
+	// answer completes a voter's handshake. region comes from the certificate, and is "" without TLS.
 	answer  func(conn net.Conn, region regions.ID) error
-	streams chan net.Conn // voters' connections, to be taken by whoever runs raft
+	streams chan net.Conn // voters' connections, for raft to accept
 	calls   *queue
 	refused func(remote net.Addr, err error)
 }
 
-// run hands out connections until ctx ends, and joins what it started. It closes l.
+// run hands out connections until ctx ends, and waits for its goroutines. It closes l.
 func (p *port) run(ctx context.Context, l net.Listener) error {
 	var all sync.WaitGroup
 	defer all.Wait()
@@ -45,7 +45,7 @@ func (p *port) run(ctx context.Context, l net.Listener) error {
 			return nil
 		case errors.Is(err, net.ErrClosed):
 			return err
-		case err != nil: // out of files, mostly
+		case err != nil: // usually out of file descriptors
 			select {
 			case <-ctx.Done():
 			case <-time.After(50 * time.Millisecond):
@@ -123,7 +123,7 @@ func (p *port) sort(ctx context.Context, conn net.Conn) error {
 	}
 }
 
-// peekedConn gives what was read ahead first.
+// peekedConn returns the peeked bytes first.
 type peekedConn struct {
 	net.Conn
 	r *bufio.Reader

@@ -16,8 +16,8 @@ import (
 	"github.com/shortline/shortline/regions"
 )
 
-// Backup returns what the node of a folder knew last, in the form that Restore reads: within a second of all that was agreed
-// on while it runs. The node may run or not.
+// Backup returns the last state that a node saved in its folder, in the format that Restore reads. The node may be
+// running or stopped. If it is running, the backup is at most a second behind the agreed state.
 func Backup(dir string) ([]byte, View, error) {
 	text, err := os.ReadFile(filepath.Join(dir, stateFile))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -30,16 +30,16 @@ func Backup(dir string) ([]byte, View, error) {
 	return text, View{State: k.State, Index: k.Index, Incarnation: k.Incarnation}, err
 }
 
-// RestoreConfig says how a control plane goes on that has lost its majority for good.
+// RestoreConfig says how a control plane continues after it has permanently lost its majority.
 type RestoreConfig struct {
-	// Cluster is the deployment whose state it has to be ("": any).
+	// Cluster is the deployment that the state must belong to. "" accepts any.
 	Cluster string
-	// Dir is the control folder of the voter that goes on, Region its region. The node must not run.
+	// Dir is the control folder of the voter that continues, and Region is its region. Its node must be stopped.
 	Dir    string
 	Region regions.ID
-	// From is a file with a backup; "": what the folder has itself, agreed on or not.
+	// From is a backup file. "" means the folder's own state, including uncommitted entries.
 	From string
-	// Primary is the region that is to be primary ("": the one of before), Epoch is at least the epoch that begins.
+	// Primary is the region to make primary. "" keeps the previous one. Epoch is a minimum for the new epoch.
 	Primary regions.ID
 	Epoch   uint64
 	// Database says that the primary's database was restored from a backup as well: see regions.Restore.
@@ -48,9 +48,11 @@ type RestoreConfig struct {
 	Now      time.Time
 }
 
-// Restore makes a folder that of the only voter, with the state of before in a new epoch. The other voters' nodes must have been
-// stopped, and their control folders be emptied before they start again: they are taken in as new ones then. What was in the
-// folder is kept in a folder below it, which is returned. Nodes and voters that still have the old state are refused from then on.
+// Restore makes a folder's voter the only one, with the previous state in a new epoch. It moves the folder's old
+// contents into a subfolder, and returns its path.
+//
+// The other voters' nodes must be stopped. Their control folders must be emptied before they restart, and they then
+// join as new voters. Nodes and voters that still have the old state are refused.
 func Restore(cfg RestoreConfig) (before, after View, aside string, err error) {
 	log := raftLog(Config{}.withDefaults().Log)
 	base, term, err := cfg.base(log)
@@ -84,7 +86,7 @@ func Restore(cfg RestoreConfig) (before, after View, aside string, err error) {
 	return before, after, aside, cfg.write(base, term+1, log)
 }
 
-// base finds the newest state there is to go on from, and a term that is not below any that a voter with it has seen.
+// base finds the newest state to continue from. It also returns a term at least as high as any that the voter has seen.
 func (cfg RestoreConfig) base(log hclogger) (kept, uint64, error) {
 	c := raft.DefaultConfig()
 	c.Logger = log
@@ -119,10 +121,10 @@ func (cfg RestoreConfig) base(log hclogger) (kept, uint64, error) {
 		own, err = readKept(bytes.NewReader(text))
 		return own, term, err
 	}
-	return own, term, nil // without a state of its own there may be a log all the same
+	return own, term, nil // there may be a log even without a state file
 }
 
-// replay reads a voter's snapshot and its whole log, as if all of that had been agreed on.
+// replay reads a voter's snapshot and its whole log, as if all entries were committed.
 func replay(
 	logs raft.LogStore, stable raft.StableStore, snaps raft.SnapshotStore, cluster string,
 ) (kept, uint64, error) {
@@ -163,7 +165,7 @@ func replay(
 	return k, term, nil
 }
 
-// setAside moves all that a control folder has into a new one below it.
+// setAside moves a control folder's contents into a new subfolder.
 func setAside(dir string, now time.Time) (string, error) {
 	entries, err := os.ReadDir(dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -184,7 +186,7 @@ func setAside(dir string, now time.Time) (string, error) {
 	return aside, durable.SyncFolder(dir)
 }
 
-// write makes the folder that of the only voter. The voter's own file comes last: without it nothing else counts.
+// write sets up the folder for the only voter. It writes voterFile last, because nothing else counts without it.
 func (cfg RestoreConfig) write(k kept, term uint64, log hclogger) error {
 	c := raft.DefaultConfig()
 	c.Logger = log

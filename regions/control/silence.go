@@ -12,9 +12,12 @@ import (
 	"github.com/shortline/shortline/regions"
 )
 
-// listen says when this voter misses its leader. Left to itself raft looks at random moments, one to two heartbeat timeouts apart, and two voters that ask for
-// votes together get none and wait again. Who misses the leader first is refused by the others, which have one still; who does last has all
-// votes. So the voters take turns: raft's own timeouts are twice as long while there is a leader, and are cut short when it is this voter's turn.
+// listen decides when this voter gives up on a silent leader. Raft alone checks at random moments, one to two heartbeat
+// timeouts apart. Two voters that ask for votes together get none, and wait again. The first voter to miss the leader
+// is refused, because the others still have one. The last gets all votes.
+//
+// So the voters take turns. Raft's own timeouts are doubled while there is a leader, and cut short when it is this
+// voter's turn.
 func (l *life) listen(ctx context.Context) error {
 	turns, stop := l.observe(func(data any) bool {
 		switch data := data.(type) {
@@ -28,7 +31,7 @@ func (l *life) listen(ctx context.Context) error {
 	defer stop()
 	timer := time.NewTimer(0)
 	defer timer.Stop()
-	missed := map[string]bool{} // by whom
+	missed := map[string]bool{} // the voters that have missed the leader
 	for {
 		select {
 		case <-ctx.Done():
@@ -65,15 +68,16 @@ func (l *life) silent() bool {
 	return !heard || silent > l.n.cfg.Heartbeat/2
 }
 
-// patience is how long a leader may be silent for this voter, if others have missed it already. The primary region's voter goes first, as it should not lead, and
-// each of the others when as many have asked for votes as are before it, or after a time in which they would have.
+// patience returns how long this voter tolerates a silent leader. missed is the number of voters that have already
+// asked for votes. The primary region's voter goes first, because it should not lead. Each other voter goes when as
+// many have asked as are before it, or when they have had the time to.
 func (l *life) patience(leader regions.ID, missed int) time.Duration {
 	order := slices.DeleteFunc(sorted(l.n.cfg.Voters), func(id regions.ID) bool { return id == leader })
 	turn := slices.Index(first(order, l.n.State().Primary), l.n.cfg.Region)
 	return l.n.cfg.Heartbeat + time.Duration(max(0, turn-missed))*l.n.cfg.Heartbeat/2
 }
 
-// timeouts sets raft's. A follower whose timeout gets shorter looks after its leader at once.
+// timeouts sets raft's timeouts. A follower whose timeout gets shorter checks its leader at once.
 func (l *life) timeouts(calm bool) error {
 	now := l.raft.ReloadableConfig()
 	c := now
@@ -90,8 +94,8 @@ func (l *life) timeouts(calm bool) error {
 	return nil
 }
 
-// keepWarm keeps connections to another voter open. Opening one takes several round trips, for which a vote would have to wait. While the leader is silent they are
-// left to the votes.
+// keepWarm keeps connections to another voter open. Opening one takes several round trips, which would delay a vote.
+// While the leader is silent, the connections are left free for the election.
 func (l *life) keepWarm(ctx context.Context, id regions.ID) error {
 	for ctx.Err() == nil {
 		wait := l.n.cfg.Heartbeat / 4
@@ -109,8 +113,8 @@ func (l *life) keepWarm(ctx context.Context, id regions.ID) error {
 	return nil
 }
 
-// touch uses two connections to another voter, one for a new leader's heartbeats and one for its log: it asks what changes nothing, for votes in a term
-// that is over.
+// touch uses two connections to another voter: a new leader needs one for heartbeats and one for its log. It asks for
+// pre-votes in a past term, which changes nothing.
 func (l *life) touch(id regions.ID) error {
 	var both errgroup.Group
 	for range 2 {

@@ -38,7 +38,7 @@ func newIssuer(t *testing.T, deployment string) *issuer {
 	return i
 }
 
-// revoke takes the certificates back that identity issued last for the regions.
+// revoke revokes the latest certificates that identity issued for the regions.
 func (i *issuer) revoke(of ...regions.ID) {
 	i.t.Helper()
 	var serials []*big.Int
@@ -75,8 +75,8 @@ func (i *issuer) identity(deployment string, region regions.ID) *pki.Identity {
 	return id
 }
 
-// Voters with certificates agree, and somebody who has the cluster key and the name of the cluster, but not the certificate of the voter
-// whom it claims to be, is told nothing.
+// Voters with certificates reach agreement. A caller without the certificate of the voter that it claims to be learns
+// nothing, even with the cluster's key and name.
 func TestVotersOverTLS(t *testing.T) {
 	ours, theirs := newIssuer(t, "test"), newIssuer(t, "test")
 	w := newWorld(t, "a", "b", "c")
@@ -128,7 +128,7 @@ func TestVotersOverTLS(t *testing.T) {
 	ours.revoke("b")
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
-	for ctx.Err() == nil { // the list is looked at once a second
+	for ctx.Err() == nil { // the list is checked once a second
 		if _, err := raftAs(lost.Client("a")); err != nil {
 			break
 		}
@@ -151,7 +151,7 @@ func TestVotersOverTLS(t *testing.T) {
 	w.allKnow("after somebody was revoked", "a", "b", "c", "follower")
 }
 
-// withoutVerifying makes a client that goes on with a server that it should not trust.
+// withoutVerifying makes a client that accepts a server that it should not trust.
 func withoutVerifying(c *tls.Config) *tls.Config {
 	c = c.Clone()
 	c.VerifyConnection = nil

@@ -19,7 +19,7 @@ import (
 	"github.com/shortline/shortline/regions"
 )
 
-// errWedged says that raft has to be started anew: see lead.
+// errWedged means that raft must be restarted. See duty.begin.
 var errWedged = errors.New("the leader neither leads nor gives way")
 
 // life is one run of raft. There may be several in one run of a node.
@@ -30,9 +30,9 @@ type life struct {
 	wire   *wire
 	store  *logStore
 	begun  time.Duration  // by the clock
-	jobs   sync.WaitGroup // what waits for raft's answers
+	jobs   sync.WaitGroup // goroutines that wait for raft's futures
 
-	// term is that in which this voter leads and has applied what was agreed on before, 0: none.
+	// term is the term in which this voter leads and has applied all earlier commits, or 0.
 	term atomic.Uint64
 
 	mu   sync.Mutex
@@ -80,7 +80,7 @@ func (n *Node) exists() (bool, error) {
 	return false, nil
 }
 
-// live runs raft until ctx ends, or until it has to be run anew.
+// live runs raft until ctx ends, or until raft must be restarted.
 func (n *Node) live(ctx context.Context) (err error) {
 	l, err := n.open()
 	if err != nil {
@@ -113,7 +113,7 @@ func (n *Node) setDeciding(on bool) {
 
 var errForeign = fmt.Errorf("%w: %s", errWedged, superseded)
 
-// watchForeign ends the life of a voter that was left behind by a restore.
+// watchForeign stops raft if a restore has left this voter behind.
 func (l *life) watchForeign(ctx context.Context) error {
 	ticker := time.NewTicker(200 * time.Millisecond)
 	defer ticker.Stop()
@@ -144,7 +144,8 @@ func (n *Node) raftConfig() *raft.Config {
 	return c
 }
 
-// configuration has every voter. A voter's address in it is its region's name: who it is must not depend on where.
+// configuration lists every voter. A voter's raft address is its region's name, because its identity must not depend on
+// its network address.
 func (n *Node) configuration() raft.Configuration {
 	var c raft.Configuration
 	for _, id := range sorted(n.cfg.Voters) {
@@ -154,7 +155,7 @@ func (n *Node) configuration() raft.Configuration {
 	return c
 }
 
-// openStores opens a voter's log and snapshots. Somebody else's use of them is an error.
+// openStores opens a voter's log and snapshots. It fails if another process is using them.
 func openStores(dir string, cfg *raft.Config) (*logStore, raft.SnapshotStore, error) {
 	store, err := openLogStore(dir)
 	if errors.Is(err, berrors.ErrTimeout) {
@@ -171,7 +172,7 @@ func openStores(dir string, cfg *raft.Config) (*logStore, raft.SnapshotStore, er
 	return store, snaps, nil
 }
 
-// open starts raft on what is in the folder; a voter of a new cluster begins with the voters of the flags.
+// open starts raft from the folder's contents. A new cluster begins with the voters that the flags name.
 func (n *Node) open() (*life, error) {
 	cfg := n.raftConfig()
 	store, snaps, err := openStores(n.cfg.Dir, cfg)
@@ -212,7 +213,8 @@ func (l *life) close() error {
 	l.term.Store(0)
 	err := l.raft.Shutdown().Error()
 	err = errors.Join(err, l.wire.Close())
-	// Raft that was shut down leaves unanswered what it had handed to its log or to the state machine: whoever waits for that stays behind.
+	// After a shutdown, raft never resolves the futures that it had passed to its log or state machine. Goroutines that
+	// wait for them are left behind.
 	answered := make(chan struct{})
 	go func() { l.jobs.Wait(); close(answered) }()
 	select {
@@ -223,7 +225,7 @@ func (l *life) close() error {
 	return errors.Join(err, l.store.Close())
 }
 
-// wait returns what raft answers, or an error after a while: its futures know no context.
+// wait returns a future's result, or an error after atMost. Raft's futures take no context.
 func (l *life) wait(ctx context.Context, f raft.Future, atMost time.Duration) error {
 	done := make(chan error, 1)
 	l.jobs.Go(func() { done <- f.Error() })
@@ -257,10 +259,10 @@ func (l *life) contact() (time.Duration, bool) {
 	return time.Since(at), true
 }
 
-// wire is raft's way to the other voters. While this voter is rejoining it passes no votes, in neither direction.
+// wire is raft's transport to the other voters. While this voter is rejoining, it blocks votes in both directions.
 type wire struct {
 	*raft.NetworkTransport
-	raft      atomic.Pointer[raft.Raft] // whose it is; nil until that has started
+	raft      atomic.Pointer[raft.Raft] // its owner; nil until that has started
 	rejoining atomic.Bool
 	rpcs      chan raft.RPC
 	done      chan struct{}
@@ -268,8 +270,9 @@ type wire struct {
 	pump      sync.WaitGroup
 }
 
-// wireTimeout is how long another voter may take to read a call, and to answer it. onTheWay is how many entries of the log may be on their way to
-// one: with raft's own two, what was agreed on waits for the renewals before it to be answered, which takes a round trip.
+// wireTimeout is how long another voter may take to read a call, and to answer it. onTheWay is how many log entries may
+// be in flight to one voter. With raft's default of two, a commit waits a round trip for the responses to earlier
+// renewals.
 const (
 	wireTimeout = 5 * time.Second
 	onTheWay    = 16
@@ -333,11 +336,12 @@ func (w *wire) RequestPreVote(
 	return w.NetworkTransport.RequestPreVote(id, target, args, resp)
 }
 
-// callAgain is how long a leader waits until it calls a voter again that does not answer.
+// callAgain is how long a leader waits before it retries a silent voter.
 const callAgain = 100 * time.Millisecond
 
-// AppendEntries is part of raft.Transport. It tries until the other voter takes the entries, as long as this one leads in the term. Raft itself would
-// pause for up to 10 s after some failures, also once the other voter is back: if a third one died then, nothing could be agreed on.
+// AppendEntries is part of raft.Transport. It retries until the other voter takes the entries, as long as this voter
+// leads in the term. Raft itself would back off for up to 10 s, even after the other voter is back. If a third voter
+// died in that time, nothing could be committed.
 func (w *wire) AppendEntries(
 	id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
 ) error {
@@ -355,7 +359,7 @@ func (w *wire) AppendEntries(
 	}
 }
 
-// leads tells whether this voter leads another one in that term.
+// leads tells whether this voter is the leader in that term, and the other is still a member.
 func (w *wire) leads(term uint64, other raft.ServerID) bool {
 	r := w.raft.Load()
 	return r == nil || r.State() == raft.Leader && r.CurrentTerm() == term &&
@@ -373,12 +377,12 @@ func (w *wire) AppendEntriesPipeline(id raft.ServerID, target raft.ServerAddress
 	return &pipeline{p, wireTimeout}, nil
 }
 
-// pipeline ends itself when it takes no more calls. Raft reads no more answers after one that is a refusal or of a newer term, and may be sending
-// another call then. That would wait for ever: the other voter would get heartbeats and nothing else, and raft could not be shut down
-// (https://github.com/hashicorp/raft/issues/612, not mended in v1.8.0).
+// pipeline closes itself when a call blocks for too long. Raft stops reading responses after a refusal or a newer term,
+// but may be sending another call. That call would block forever. The other voter would get only heartbeats, and raft
+// could not shut down (https://github.com/hashicorp/raft/issues/612, not fixed in v1.8.0).
 type pipeline struct {
 	raft.AppendPipeline
-	limit time.Duration // no less than an answer may take, for which a call may have to wait
+	limit time.Duration // at least the timeout of a response, because a call may have to wait for one
 }
 
 // AppendEntries is part of raft.AppendPipeline.
@@ -433,7 +437,7 @@ func (regionAddr) Network() string { return "region" }
 // String is part of net.Addr.
 func (a regionAddr) String() string { return string(a) }
 
-// secure puts TLS over a connection to another voter, where it is set.
+// secure wraps a connection to another voter in TLS, if that is configured.
 func (n *Node) secure(conn net.Conn, to regions.ID, addr string) (net.Conn, error) {
 	if n.cfg.Identity == nil {
 		return conn, nil

@@ -11,8 +11,8 @@ import (
 	"github.com/shortline/shortline/regions"
 )
 
-// untilVotes waits until every voter that runs says that the vote of that one counts, or that it does not: a change that only the leader
-// knows may end with it.
+// untilVotes waits until every running voter agrees that id has a vote, or has none. A change that only the leader
+// knows could be lost with it.
 func (w *world) untilVotes(id regions.ID, want bool) {
 	w.t.Helper()
 	w.until(fmt.Sprintf("all agree that %s votes (%v)", id, want), func() bool {
@@ -36,8 +36,8 @@ func (w *world) untilVotes(id regions.ID, want bool) {
 	})
 }
 
-// A region is added by naming its voter everywhere, and one is removed by naming it nowhere: nodes are restarted one by one meanwhile,
-// and what was agreed on stays.
+// A region is added by naming its voter everywhere, and removed by naming it nowhere. The nodes restart one by one, and
+// the agreed state survives.
 func TestVotersComeAndGo(t *testing.T) {
 	t.Parallel()
 	w := three(t)
@@ -67,7 +67,7 @@ func TestVotersComeAndGo(t *testing.T) {
 	delete(w.addrs, "c")
 	again("a", "b", "d")
 	w.untilVotes("c", false)
-	w.crash("a") // of four voters two would be left, which is no majority
+	w.crash("a") // with four voters this would leave two, which is not a majority
 	w.set("b", remark("three"))
 	w.allKnow("three", "b", "d")
 }

@@ -18,13 +18,13 @@ func transport(t *testing.T, addr string) *raft.NetworkTransport {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		w.CloseStreams() // Close leaves pooled connections open, and with them the goroutine that reads at the other end
+		w.CloseStreams() // Close leaves pooled connections open, and their readers at the other end running
 		_ = w.Close()
 	})
 	return w
 }
 
-// A call that waits behind answers that nobody reads any more comes to an end, and raft can be shut down.
+// A call that is stuck behind unread responses ends, so raft can shut down.
 func TestCallsEndWhereNobodyReadsAnswers(t *testing.T) {
 	from, to := transport(t, "127.0.0.1:0"), transport(t, "127.0.0.1:0")
 	done := make(chan struct{})
@@ -57,7 +57,7 @@ func TestCallsEndWhereNobodyReadsAnswers(t *testing.T) {
 	}
 }
 
-// A leader has entries for a voter that is away. They are taken as soon as that is back, however long it was away.
+// A leader has entries for an absent voter. They arrive as soon as the voter is back, however long it was away.
 func TestEntriesWaitForAVoterThatIsAway(t *testing.T) {
 	away, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -66,7 +66,7 @@ func TestEntriesWaitForAVoterThatIsAway(t *testing.T) {
 	calls := make(chan struct{})
 	go func() {
 		defer close(calls)
-		for range 3 { // in vain
+		for range 3 { // failed attempts
 			if conn, err := away.Accept(); err == nil {
 				_ = conn.Close()
 			}
