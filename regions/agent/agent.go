@@ -1,11 +1,14 @@
-// Package agent looks after one region's PostgreSQL: it starts it, keeps the role that it was commanded to have, starts it
-// again after a crash, makes it a standby again after a failover, and saves what only it had before that.
+// Package agent runs one region's PostgreSQL. It starts the server, keeps it in its commanded role, and restarts it
+// after a crash. After a failover it saves the writes that only this server has, and then makes it a standby.
 //
-// It promises that a command older than one that it has seen is refused, also after a restart; that a server which was
-// primary does not take writes when it is started until somebody who knows says that it still is; and that nothing which
-// only this server had is thrown away before it was written to a file. It knows PostgreSQL and what a controller may ask
-// (regions.Database), and nothing of raft, gossip or the HTTP node. What it needs to know of Shortline's tables is the
-// epoch of the control row and, for the export, the change feed.
+// It promises:
+//
+//   - A command older than one that it has seen is refused, also after a restart.
+//   - A former primary takes no writes after a start until its role is confirmed.
+//   - Writes that only this server has are saved to a file before they are discarded.
+//
+// It knows PostgreSQL and the controller's commands (regions.Database). It knows nothing of raft, gossip or the HTTP
+// node. Of Shortline's tables it needs the control row's epoch and, for the export, the change feed.
 package agent
 
 import (
@@ -30,42 +33,45 @@ import (
 	"github.com/shortline/shortline/regions"
 )
 
-// Config sets up an Agent. Region, Dir, Listen and Password are required; for all else zero works.
+// Config sets up an Agent. Region, Dir, Listen and Password are required. The zero value works for all other fields.
 type Config struct {
 	Region regions.ID
-	// Dir is the agent's own folder: what it remembers, the server's log, lost writes. It is made where it is missing.
+	// Dir is the agent's own folder, for its saved state, the server's log and lost writes. It is created if it is
+	// missing.
 	Dir string
-	// Data is the server's data folder (Dir/data). Its parent folder must have room for a second copy while the server is
-	// built anew.
+	// Data is the server's data folder (Dir/data). Its parent must have room for a second copy during a rebuild.
 	Data string
-	// Bin is the folder of PostgreSQL's programs ("": those that fit the data folder; for a new one the newest).
+	// Bin is the folder of PostgreSQL's programs. "" picks the version of the data folder, or the newest for a new
+	// folder.
 	Bin string
 	// Listen is the address, host:port, at which the server takes connections.
 	Listen string
 	// Peers are the addresses at which this region reaches the other regions' servers.
 	Peers map[regions.ID]string
-	// Password is that of RoleReplicator, the same in all regions. SSLMode is that of connections to peers (prefer).
+	// Password is RoleReplicator's password, the same in all regions. SSLMode applies to connections to peers (prefer).
 	Password, SSLMode string
-	// PasswordFile, where it is named, has the password instead, in one line, and is read again when it changes.
+	// PasswordFile, if set, holds the password instead, on one line. It is reread when it changes.
 	PasswordFile string
-	// Database is the name of Shortline's (shortline).
+	// Database is the name of Shortline's database (shortline).
 	Database string
-	// Settings go to shortline.conf and win over those that the agent chooses; ALTER SYSTEM wins over both.
+	// Settings go to shortline.conf and override the agent's defaults. ALTER SYSTEM overrides both.
 	Settings map[string]string
 	// Init says what to do with an empty data folder.
 	Init Init
-	// Bound ends the server when this process dies, however it does (Linux only). Without it the server goes on, and the next
-	// agent takes it over.
+	// Bound ends the server when this process dies for any reason (Linux only). Otherwise the server keeps running, and
+	// the next agent adopts it.
 	Bound bool
-	// StopTimeout bounds a planned stop; then the server is stopped at once, and recovers when it starts (30 s).
-	StopTimeout time.Duration
-	// BeginEpoch writes an epoch into the control row of the database of the connection, which is a primary. fork is the log position where
-	// the history forked, 0 where it did not. nil: there is no control row.
-	BeginEpoch func(ctx context.Context, conn *pgx.Conn, epoch, fork uint64) error
-	// Readers is the application_name of sessions that never write, which a fence leaves as they are; "": there are none.
-	Readers string
-	// Alone says that there is no other region and no control plane: a primary is one. Else it waits for a command to serve writes after a
+	// StopTimeout bounds a planned stop (30 s). After that the server is stopped immediately, and recovers at its next
 	// start.
+	StopTimeout time.Duration
+	// BeginEpoch writes an epoch into the control row, over a connection to the primary. fork is the WAL position where
+	// the history forked, or 0. BeginEpoch is nil if there is no control row.
+	BeginEpoch func(ctx context.Context, conn *pgx.Conn, epoch, fork uint64) error
+	// Readers is the application_name of sessions that never write. A fence leaves them alone. "" means that there are
+	// none.
+	Readers string
+	// Alone means that there is no other region and no control plane, so a primary confirms itself. Otherwise it takes
+	// writes after a start only when commanded to.
 	Alone bool
 	// Output gets the lines of the server's log (nil: they stay in Dir/postgres.log).
 	Output func(line string)
@@ -73,17 +79,19 @@ type Config struct {
 	Log        *slog.Logger
 	Registerer prometheus.Registerer
 
-	// reached is called by a rejoin at each of its steps, so that tests can make something happen there (nil in service).
+	// reached is called at each step of a rejoin, so that tests can inject faults. It is nil in production.
 	reached func(step string)
 }
 
-// Init is what is to become of an empty data folder. The zero value makes that an error.
+// Init says what to do with an empty data folder. With the zero value, an empty folder is an error.
 type Init struct {
-	// Primary makes a new database. SQL is run in it as the superuser, once. SQLErr is why there is none: nothing is made then.
+	// Primary creates a new database. SQL is run in it once, as the superuser. SQLErr says why the SQL is missing, and
+	// prevents the creation.
 	Primary bool
 	SQL     string
 	SQLErr  error
-	// From makes a copy of another region's: of whoever is primary, which need not be this one any more.
+	// From copies another region's database. The source is the current primary, which may no longer be the named
+	// region.
 	From regions.ID
 }
 
@@ -121,7 +129,7 @@ func (c *Config) Validate() error {
 	if c.Init.Primary && c.Init.From != "" {
 		faults = append(faults, errors.New("an empty data folder becomes a new primary or a copy, not both"))
 	}
-	if c.Init.From != "" && len(c.Peers) == 0 { // the region itself may have been removed since
+	if c.Init.From != "" && len(c.Peers) == 0 { // the named region itself may have been removed since
 		faults = append(faults,
 			fmt.Errorf("the data folder is to be a copy of %s, and no other region's address is given", c.Init.From))
 	}
@@ -139,41 +147,41 @@ func (c *Config) defaults() {
 	c.Log = c.Log.With("region", c.Region)
 }
 
-// Agent looks after one server. Its methods are those of regions.Database and may be called from several goroutines; one
-// command is carried out at a time. They fail while Run is not running.
+// Agent runs one server and implements regions.Database. Its methods are safe for concurrent use, and commands run one
+// at a time. They fail while Run is not running.
 type Agent struct {
 	cfg     Config
 	tools   tools
 	metrics *metrics
 
-	// busy is held by whoever changes the server or what is remembered of it. It is taken until Run has prepared.
+	// busy must be held to change the server or the saved state. It is held from New until Run has prepared.
 	busy   chan struct{}
 	memory atomic.Pointer[memory] // nil until Run has prepared
 	server atomic.Pointer[process]
 	trouble
-	// folders are those that need room, the data folder first; cfg.Data may be another one for a while.
+	// folders are checked for free space, the data folder first. cfg.Data may point elsewhere for a while.
 	folders []string
 	cache   statusCache
 	kept    atomic.Pointer[session] // between commands, or nil
-	leads   atomic.Pointer[process] // the server that was seen as a primary last
-	// outdated is the server that is to be restarted, or was last.
+	leads   atomic.Pointer[process] // the server that was last seen as a primary
+	// outdated is the server that is due for a restart, or was restarted last.
 	outdated atomic.Pointer[process]
 
 	jobs chan *job
-	job  atomic.Pointer[job] // the rejoin under way, or nil; only it may touch the server then
-	// restartAt and backoff are when a server that has ended is started again, guarded by busy.
+	job  atomic.Pointer[job] // the running rejoin, or nil; only it may touch the server
+	// restartAt and backoff say when to restart a server that has exited. Both are guarded by busy.
 	restartAt time.Time
 	backoff   time.Duration
-	sweptAt   time.Time  // guarded by busy: slots
+	sweptAt   time.Time  // guarded by busy: the last sweep of slots
 	detached  *process   // guarded by busy: the server that was detached and has not been attached since
-	attached  attachment // guarded by busy: the last, unless it was detached since
-	fresh     bool       // guarded by busy: the database was made just now, and nobody else can have become primary
+	attached  attachment // guarded by busy: the last attachment, unless detached since
+	fresh     bool       // guarded by busy: the database was just created, so no other can be primary
 	weighedAt time.Time  // guarded by busy: see outgrown
 
-	tasks sync.WaitGroup // joins the waiters of processes
+	tasks sync.WaitGroup // the goroutines that wait for processes
 }
 
-// trouble is what went wrong last, for people.
+// trouble is the last error, for operators.
 type trouble struct {
 	mu   sync.Mutex
 	text string // guarded by mu
@@ -226,7 +234,7 @@ func (a *Agent) lock(ctx context.Context) error {
 
 func (a *Agent) unlock() { <-a.busy }
 
-// poll calls ready until it says so, fails or ctx ends; then the error has what it waited for.
+// poll calls ready until it returns true, it fails, or ctx ends. The error says what poll waited for.
 func poll(ctx context.Context, what string, every time.Duration, ready func(context.Context) (bool, error)) error {
 	for {
 		ok, err := ready(ctx)

@@ -13,7 +13,7 @@ import (
 	"github.com/shortline/shortline/regions"
 )
 
-// A primary gives way to a standby, and the third follows.
+// A standby replaces the primary, and the third server follows.
 func TestFailover(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, 3)
@@ -116,8 +116,8 @@ func TestFailover(t *testing.T) {
 	}
 }
 
-// A primary that dies leaves the beginning of a record with its standbys, since they are sent the log by the page. Whoever does not
-// become primary then follows at once, without a rewind.
+// A dying primary leaves its standbys with a partial record, because WAL is sent by the page. The standby that is not
+// promoted follows at once, without a rewind.
 func TestFollowsPastAnUnfinishedRecord(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, 3)
@@ -127,11 +127,11 @@ func TestFollowsPastAnUnfinishedRecord(t *testing.T) {
 	const slow = "the machine is so slow that the record was ended before the standbys were detached"
 	var begun func(regions.DatabaseStatus) bool
 	began := time.Now()
-	for missed := true; missed; { // until both are seen while they have no more than the beginning
+	for missed := true; missed; { // retry until both are caught with only the partial record
 		if time.Since(began) > time.Minute {
 			t.Skip(slow)
 		}
-		// Nobody waits for this, so it is written by and by, to the last full page.
+		// Nobody waits for this record, so it is written gradually, up to the last full page.
 		w.exec(a, "SELECT pg_logical_emit_message(false, 'test', repeat('x', 100000))")
 		end, err := strconv.ParseUint(w.query(a, "SELECT pg_current_wal_insert_lsn() - '0/0'"), 10, 64)
 		check(t, err)
@@ -140,7 +140,7 @@ func TestFollowsPastAnUnfinishedRecord(t *testing.T) {
 			at := uint64(s.Position)
 			return streams(s) && at > start && at < end && at%8192 == 0
 		}
-		missed = start>>20 != end>>20 // whoever ends in another MiB than the fork is rewound
+		missed = start>>20 != end>>20 // a standby that ends in another MiB than the fork is rewound
 		for _, id := range []regions.ID{b, c} {
 			s := w.await(id, "has the beginning of the record", func(s regions.DatabaseStatus) bool {
 				return begun(s) || uint64(s.Position) >= end
@@ -157,7 +157,7 @@ func TestFollowsPastAnUnfinishedRecord(t *testing.T) {
 			t.Skip(slow)
 		}
 	}
-	if at[1] > at[0] { // as whoever chooses a target does
+	if at[1] > at[0] { // choose as a controller does
 		b, c = c, b
 	}
 	p, err := w.all[b].Promote(ctx, w.order(2, 1), 2)
@@ -182,7 +182,7 @@ func TestFollowsPastAnUnfinishedRecord(t *testing.T) {
 	})
 }
 
-// A standby takes what the primary has told of itself for what it would have asked, with the same refusals.
+// A standby uses the primary's description instead of querying it, and refuses the same cases.
 func TestFollowsAsDescribed(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, 3)
@@ -201,7 +201,7 @@ func TestFollowsAsDescribed(t *testing.T) {
 			t.Errorf("%s would wait for %v as a primary, not for %v", id, s.Sync, names)
 		}
 	}
-	if at[1] > at[0] { // as whoever chooses a target does
+	if at[1] > at[0] { // choose as a controller does
 		b, c = c, b
 	}
 	p, err := w.all[b].Promote(ctx, w.order(2, 1), 2)
@@ -234,7 +234,8 @@ func TestFollowsAsDescribed(t *testing.T) {
 	h, err := parseHistory(u.History)
 	check(t, err)
 	next, path := upstream{timeline: u.Timeline, history: h, text: u.History}, w.all[c].historyPath(u.Timeline)
-	for _, behind := range []bool{true, false} { // it learns of the timeline before it connects, unless it lacks something of its own
+	// It learns of the new timeline before it connects, unless it lacks a part of its own.
+	for _, behind := range []bool{true, false} {
 		me := self{timeline: 1, position: p.Fork}
 		if behind {
 			me.position--
@@ -250,7 +251,7 @@ func TestFollowsAsDescribed(t *testing.T) {
 	})
 	_, err = w.all[c].FollowKnown(ctx, w.order(2, 1), b, p.Fork, u)
 	check(t, err)
-	// Asked again before it streams, it does not begin anew: over a slow link it would never come to an end.
+	// A repeated command before it streams does not restart the attempt. Over a slow link it would never finish.
 	attached := func() time.Time {
 		check(t, w.all[c].lock(ctx))
 		defer w.all[c].unlock()
@@ -268,14 +269,14 @@ func TestFollowsAsDescribed(t *testing.T) {
 	if s.PID != before.PID {
 		t.Error("its server was started anew")
 	}
-	// The old primary is not known to have a slot there, so that it asks for one; and it has to be rewound.
+	// The old primary has no known slot there, so it creates one. It also needs a rewind.
 	u.Slots = nil
 	_, err = w.all[a].FollowKnown(ctx, w.order(2, 1), b, p.Fork, u)
 	check(t, err)
 	w.await(a, "streaming from b", func(s regions.DatabaseStatus) bool { return streams(s) && s.Upstream == b })
 }
 
-// An agent that makes its database does not say that it is there before it is: whoever is told to be ready would lose the connection.
+// An agent does not report ready while it creates its database. A client that believed it would lose its connection.
 func TestNotReadyWhileTheDatabaseIsMade(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, 1)
@@ -308,7 +309,7 @@ func TestNotReadyWhileTheDatabaseIsMade(t *testing.T) {
 	}
 }
 
-// A standby that lined up behind the coming primary goes on with it when that is promoted: over the connection that it has.
+// A standby that lined up behind the next primary keeps its connection through the promotion.
 func TestLinesUp(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, 3)
@@ -330,7 +331,8 @@ func TestLinesUp(t *testing.T) {
 	})
 	w.await(a, "c has left", func(s regions.DatabaseStatus) bool { _, there := s.Standbys[c]; return !there })
 	w.exec(a, "CREATE TABLE before AS SELECT generate_series(1, 100) AS n")
-	_, err = w.all[b].SetSync(ctx, w.order(1, 1), []regions.ID{c}) // its sender gives no priority while it is a standby
+	// A WAL sender shows no priority while its server is a standby.
+	_, err = w.all[b].SetSync(ctx, w.order(1, 1), []regions.ID{c})
 	check(t, err)
 	eventually(t, "c has what b was sent", func() bool {
 		return w.query(c, "SELECT coalesce(to_regclass('public.before')::text, '')") != ""

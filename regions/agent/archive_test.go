@@ -8,7 +8,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// Monitoring learns that the log cannot be archived, that it can again, and that a backup ended.
+// The metrics show that WAL archiving fails, that it works again, and that a backup has ended.
 func TestArchivingIsTold(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, 1)

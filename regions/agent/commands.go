@@ -21,13 +21,13 @@ func (a *Agent) command(
 			return err
 		}
 		s, err = a.freshStatus(ctx)
-		s.Order = o // which may be on its way to the disk yet
+		s.Order = o // it may not be on disk yet
 		return err
 	})
 	return s, err
 }
 
-// carryOut does what an order asks for, alone, unless a newer order was seen or a rejoin is under way.
+// carryOut runs a command while it holds busy. It refuses if a newer order was seen or a rejoin is running.
 func (a *Agent) carryOut(
 	ctx context.Context, name string, o regions.Order, do func(context.Context) error,
 ) (err error) {
@@ -53,7 +53,8 @@ func (a *Agent) carryOut(
 	return nil
 }
 
-// recovering tells whether the server is a standby. One that was seen as a primary is not asked: it becomes no standby without a new start.
+// recovering tells whether the server is a standby. It skips the query for a known primary, which cannot become a
+// standby without a restart.
 func (a *Agent) recovering(ctx context.Context) (standby bool, err error) {
 	if server := a.server.Load(); server.running() && server == a.leads.Load() {
 		return false, nil
@@ -76,11 +77,11 @@ func (a *Agent) Detach(ctx context.Context, o regions.Order) (regions.DatabaseSt
 	})
 }
 
-// receives tells in SQL whether a standby does. Where its upstream has ended the timeline, the receiver waits to be told what to ask for next. It
-// does so for ever where nobody is to be followed any more.
+// receives is the SQL condition that a standby receives WAL. A waiting receiver does not count. After its upstream has
+// ended the timeline, a receiver waits to be told what to request next. Without an upstream it waits forever.
 const receives = "EXISTS (SELECT FROM pg_stat_wal_receiver WHERE status IS DISTINCT FROM 'waiting')"
 
-// detach ends the receiving of a standby; once it returns the position is final, over restarts too.
+// detach stops a standby from receiving WAL. When it returns, the position is final, even after a restart.
 func (a *Agent) detach(ctx context.Context) error {
 	a.attached = attachment{}
 	if a.mem().get().Upstream != "" {
@@ -95,14 +96,15 @@ func (a *Agent) detach(ctx context.Context) error {
 	defer conn.done()
 	var receiving, set bool
 	look := func(ctx context.Context) error {
-		return conn.QueryRow(ctx, "SELECT "+receives+", current_setting('primary_conninfo') <> ''").Scan(&receiving,
-			&set)
+		return conn.QueryRow(ctx, "SELECT "+receives+", current_setting('primary_conninfo') <> ''").
+			Scan(&receiving, &set)
 	}
 	if err := look(ctx); err != nil {
 		return err
 	}
-	// A session's own view of the setting follows the server's; by the time that it is empty here, the process that starts receivers may still
-	// have the old one. It drops a receiver when it reads the new one: one that is gone says so, and where there was none it is given the time to.
+	// This session may see the empty setting while the process that starts receivers still has the old one. That
+	// process ends its receiver when it reads the new setting. So a receiver that disappears is proof. If there was no
+	// receiver, check several times to give the process time.
 	looks, seen := 5, 0
 	if receiving {
 		looks = 1
@@ -147,7 +149,7 @@ func (a *Agent) ReadOnly(ctx context.Context, o regions.Order, on bool) (regions
 	})
 }
 
-// confirm lets a primary take writes, which any one of the standbys that it was given has to confirm.
+// confirm lets a primary take writes. Any one of its named standbys must confirm each of them.
 func (a *Agent) confirm(ctx context.Context) error {
 	if err := a.names(ctx, a.mem().get().Sync, 0); err != nil {
 		return err
@@ -158,19 +160,22 @@ func (a *Agent) confirm(ctx context.Context) error {
 	return a.mem().update(func(r *remembered) { r.Confirmed = true })
 }
 
-// endSessions ends the sessions that are in a transaction that began before the fence, for it may write. All others were told of the fence
-// before the server took a new connection, and look at it before they begin one. Those of nodes that only read stay, since they follow the changes
-// that came last; superusers' stay, since the agent has no right to end them.
+// endSessions ends the sessions whose transaction began before the fence, because they may write. The server signalled
+// the fence to all other sessions before it accepted a new connection. They see it before their next transaction.
+//
+// Nodes' read-only sessions stay, because they are following the last changes. Superusers' sessions stay, because the
+// agent has no right to end them.
 func (a *Agent) endSessions(ctx context.Context) error {
 	conn, err := a.connect(ctx)
 	if err != nil {
 		return err
 	}
 	defer conn.done()
-	// The set is taken once, or clients that begin to read would keep this busy.
+	// List the sessions only once, or new readers would keep this busy.
 	var old []int32
 	const which = `backend_type = 'client backend' AND pid <> pg_backend_pid() AND usename <> $1
-		AND application_name IS DISTINCT FROM nullif($2, '') AND usename NOT IN (SELECT rolname FROM pg_roles WHERE rolsuper)`
+		AND application_name IS DISTINCT FROM nullif($2, '')
+		AND usename NOT IN (SELECT rolname FROM pg_roles WHERE rolsuper)`
 	if err := conn.QueryRow(ctx,
 		`SELECT coalesce(array_agg(pid), '{}') FROM pg_stat_activity WHERE xact_start IS NOT NULL AND `+which,
 		RoleAgent, a.cfg.Readers).Scan(&old); err != nil {
@@ -204,9 +209,9 @@ func (a *Agent) SetSync(ctx context.Context, o regions.Order, sync []regions.ID)
 	})
 }
 
-// names sets whom commits wait for and returns once every process of the server does so: the priority that each sender of the
-// log has given its standby is its own word for having read the setting. Those whose standby is not past the fork, where a promotion has
-// just ended the timeline that they send, give none before they go on with the next.
+// names sets the standbys that commits wait for, and returns once every server process has the setting. A WAL sender
+// proves that by the priority that it gives its standby. Senders that are not past the fork are skipped. A promotion
+// has just ended their timeline, and they show no priority until they move to the next.
 func (a *Agent) names(ctx context.Context, sync []regions.ID, fork regions.LSN) error {
 	text := syncSetting(sync)
 	if err := a.set(ctx, setting{syncNames, text}); err != nil {
@@ -225,7 +230,8 @@ func (a *Agent) names(ctx context.Context, sync []regions.ID, fork regions.LSN) 
 		func(ctx context.Context) (bool, error) {
 			var ok bool
 			err := conn.QueryRow(ctx,
-				`SELECT pg_is_in_recovery() OR coalesce(bool_and((sync_priority > 0) = (application_name = ANY($1))), true)
+				`SELECT pg_is_in_recovery()
+					OR coalesce(bool_and((sync_priority > 0) = (application_name = ANY($1))), true)
 			FROM pg_stat_replication WHERE state = 'streaming' AND sent_lsn - '0/0' > $2::numeric`, names, int64(fork)).
 				Scan(&ok)
 			return ok, err
@@ -262,7 +268,7 @@ func (a *Agent) promote(ctx context.Context, epoch uint64) (p regions.Promotion,
 		return p, err
 	}
 	if standby {
-		// Before anything happens, so that whatever comes of it is never taken for a history that was agreed upon.
+		// Record the promotion first, so that its result is never mistaken for an agreed history.
 		err := a.mem().update(func(r *remembered) {
 			r.Role, r.Epoch, r.Upstream, r.Promoted = regions.RolePrimary, epoch, "", &regions.Promotion{Epoch: epoch}
 		})
@@ -279,13 +285,13 @@ func (a *Agent) promote(ctx context.Context, epoch uint64) (p regions.Promotion,
 		return p, err
 	}
 	if !forked {
-		var last regions.LSN // the same server goes on; where its own last epoch forked is still told
+		var last regions.LSN // the same server continues, but still reports the fork of its last epoch
 		if m.Promoted != nil {
 			last = p.Fork
 		}
 		p.Fork = last
 	}
-	// Nobody hears of it before all is done, so it is written meanwhile.
+	// Save in the background. The caller hears nothing until all is done.
 	told := p
 	kept := a.mem().updateAhead(func(r *remembered) {
 		r.Role, r.Epoch, r.Upstream, r.Confirmed = regions.RolePrimary, epoch, "", true
@@ -325,15 +331,17 @@ func (a *Agent) beginEpoch(ctx context.Context, epoch uint64, fork regions.LSN) 
 	return a.cfg.BeginEpoch(ctx, conn.Conn, epoch, uint64(fork))
 }
 
-// promotable tells whether the server is a standby, and refuses one that still receives, or whose promotion would stop before the end of its log.
+// promotable tells whether the server is a standby. It refuses a standby that still receives WAL, or whose promotion
+// would stop before the end of its WAL.
 func (a *Agent) promotable(ctx context.Context) (standby bool, err error) {
 	var receiving, attached, paused bool
 	var target string
 	err = a.ask(ctx, `SELECT pg_is_in_recovery(), `+receives+`, current_setting('primary_conninfo') <> '',
 		CASE WHEN pg_is_in_recovery() THEN pg_is_wal_replay_paused() ELSE false END,
-		concat(current_setting('recovery_target'), current_setting('recovery_target_lsn'), current_setting('recovery_target_name'),
-			current_setting('recovery_target_time'), current_setting('recovery_target_xid'))`, nil, &standby,
-		&receiving, &attached, &paused, &target)
+		concat(current_setting('recovery_target'), current_setting('recovery_target_lsn'),
+			current_setting('recovery_target_name'),
+			current_setting('recovery_target_time'), current_setting('recovery_target_xid'))`,
+		nil, &standby, &receiving, &attached, &paused, &target)
 	switch {
 	case err != nil || !standby:
 		return false, err
@@ -341,16 +349,16 @@ func (a *Agent) promotable(ctx context.Context) (standby bool, err error) {
 		return false, fmt.Errorf("it still follows %s; detach it first: %w",
 			a.mem().get().Upstream, regions.ErrWrongRole)
 	case target != "":
-		return false,
-			fmt.Errorf("a recovery target (%s) is set, which would end its history early; reset recovery_target*",
-				target)
+		return false, fmt.Errorf(
+			"a recovery target (%s) is set, which would end its history early; reset recovery_target*", target)
 	case paused:
 		return true, a.do(ctx, "SELECT pg_wal_replay_resume()")
 	}
 	return true, nil
 }
 
-// leaveRecovery makes a standby a primary. A fence of a former switchover, which backups copy, is taken off before.
+// leaveRecovery makes a standby a primary. It first lifts any fence from an earlier switchover, because backups copy
+// that setting.
 func (a *Agent) leaveRecovery(ctx context.Context) error {
 	if err := a.set(ctx, setting{readOnly, ""}); err != nil {
 		return err
@@ -374,7 +382,7 @@ func (a *Agent) leaveRecovery(ctx context.Context) error {
 	})
 }
 
-// placeOf tells the timeline of a primary and where it left the one before.
+// placeOf returns a primary's timeline, and where it left the previous one.
 func (a *Agent) placeOf(ctx context.Context, epoch uint64) (regions.Promotion, error) {
 	p := regions.Promotion{Epoch: epoch}
 	err := a.ask(ctx, "SELECT ('x' || left(pg_walfile_name(pg_current_wal_flush_lsn()), 8))::bit(32)::int",

@@ -17,11 +17,11 @@ import (
 	"github.com/shortline/shortline/regions"
 )
 
-// fixed are settings that nobody changes from afar: the agent sets them itself, or what Shortline promises rests on them.
+// fixed are the settings that cannot be changed remotely. The agent sets them itself, or Shortline's promises depend on
+// them.
 var fixed = []string{conninfo, slotName, syncNames, readOnly, "listen_addresses", "port", "unix_socket_directories",
-	"unix_socket_permissions", "cluster_name",
-	"data_directory", "config_file", "hba_file", "ident_file", "external_pid_file", "hot_standby", "wal_level",
-	"wal_log_hints", "synchronous_commit", "fsync",
+	"unix_socket_permissions", "cluster_name", "data_directory", "config_file", "hba_file", "ident_file",
+	"external_pid_file", "hot_standby", "wal_level", "wal_log_hints", "synchronous_commit", "fsync",
 	"full_page_writes", "logging_collector", "log_destination", "lc_messages", "password_encryption"}
 
 // runs are settings that name programs and libraries: an admin key must not be enough to run something on the machine.
@@ -29,8 +29,8 @@ var runs = regexp.MustCompile(`_command$|librar|^jit_provider$|^extension_contro
 
 var settingName = regexp.MustCompile(`^[a-z_][a-z0-9_]*(\.[a-z_][a-z0-9_]*)?$`)
 
-// Settings implements regions.Configurer. It writes the file of ALTER SYSTEM, which every copy and rewind takes along, and which can be mended while the
-// server does not start.
+// Settings implements regions.Configurer. It writes the file that ALTER SYSTEM uses. Every copy and rewind includes
+// that file, and it can be repaired while the server fails to start.
 func (a *Agent) Settings(
 	ctx context.Context, o regions.Order, change map[string]string,
 ) (all []regions.Setting, err error) {
@@ -46,7 +46,7 @@ func (a *Agent) Settings(
 	return a.tellSettings(ctx, slices.Collect(maps.Keys(change)))
 }
 
-// configure changes settings, unless the server would not take one of them.
+// configure changes settings, unless the server would refuse one of them.
 func (a *Agent) configure(ctx context.Context, change map[string]string) error {
 	args, given := []string{"-D", a.cfg.Data, "-C", "port"}, map[string]string{}
 	for _, name := range slices.Sorted(maps.Keys(change)) {
@@ -78,8 +78,8 @@ func (a *Agent) configure(ctx context.Context, change map[string]string) error {
 	return a.writeData(autoConf, withoutSettings(string(old), change)+launch.Lines(given))
 }
 
-// reloaded returns a session with the settings as they are in the files. Whoever wrote those, an agent before this one or people, may not have told the
-// server.
+// reloaded returns a session whose settings match the files. An earlier agent or an operator may have written them
+// without a reload.
 func (a *Agent) reloaded(ctx context.Context) (*session, error) {
 	info, err := os.Stat(filepath.Join(a.cfg.Data, autoConf))
 	if err != nil {
@@ -99,7 +99,7 @@ func (a *Agent) reloaded(ctx context.Context) (*session, error) {
 	}
 	conn.end()
 	if err == nil {
-		err = a.knock(ctx) // it reads them before it takes another connection
+		err = a.knock(ctx) // the server reloads before it accepts another connection
 	}
 	if err != nil {
 		return nil, err
@@ -107,7 +107,8 @@ func (a *Agent) reloaded(ctx context.Context) (*session, error) {
 	return a.begin(ctx)
 }
 
-// tellSettings tells those that were changed by ALTER SYSTEM or here, those that a standby needs, and more.
+// tellSettings returns the settings changed here or by ALTER SYSTEM, those that a standby needs, and those named in
+// more.
 func (a *Agent) tellSettings(ctx context.Context, more []string) ([]regions.Setting, error) {
 	text, err := os.ReadFile(filepath.Join(a.cfg.Data, autoConf))
 	if err != nil && !os.IsNotExist(err) {
@@ -126,7 +127,7 @@ func (a *Agent) tellSettings(ctx context.Context, more []string) ([]regions.Sett
 	}
 	conn, err := a.reloaded(ctx)
 	if err != nil && ctx.Err() == nil {
-		return all, nil // it starts, or does not answer: the status says so
+		return all, nil // it is starting or does not answer, which the status reports
 	}
 	if err != nil {
 		return nil, err
@@ -134,11 +135,11 @@ func (a *Agent) tellSettings(ctx context.Context, more []string) ([]regions.Sett
 	defer conn.end()
 	for i := range all {
 		var now string
-		var pending, enlarged bool // enlarged: it is what a standby was started with because it needs that much
+		var pending, enlarged bool // enlarged: a standby was started with a higher value that it needs
 		err := conn.QueryRow(ctx, "SELECT setting, current_setting(name), pending_restart, source = 'command line' "+
 			"FROM pg_settings WHERE lower(name) = $1", all[i].Name).
 			Scan(&now, &all[i].Value, &pending, &enlarged)
-		if err != nil || !pending && !enlarged { // it may be a name that an extension knows
+		if err != nil || !pending && !enlarged { // the name may belong to an extension
 			continue
 		}
 		next, err := a.byFile(ctx, all[i].Name)
@@ -152,7 +153,7 @@ func (a *Agent) tellSettings(ctx context.Context, more []string) ([]regions.Sett
 	return all, nil
 }
 
-// byFile is what the server would have after a start, by its files, without a unit.
+// byFile returns the value that the server would read from its files at a start, without a unit.
 func (a *Agent) byFile(ctx context.Context, name string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
@@ -188,12 +189,12 @@ func (a *Agent) Restart(ctx context.Context, o regions.Order) error {
 		return nil
 	})
 	if err != nil || !p.running() {
-		return err // the keeper starts it by itself
+		return err // keep will start it
 	}
 	select {
 	case <-p.Exited:
 	case <-ctx.Done():
-	case <-time.After(2 * time.Second): // it is stopping, which the status tells
+	case <-time.After(2 * time.Second): // it is stopping, which the status reports
 	}
 	return nil
 }

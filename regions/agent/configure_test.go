@@ -34,7 +34,7 @@ func TestChangeSettings(t *testing.T) {
 		}
 	}
 
-	// What is refused changes nothing.
+	// A refused request changes nothing.
 	for name, change := range map[string]map[string]string{
 		"invalid value":          {"work_mem": "10MB", "max_connections": "many"},
 		"outside the valid":      {"max_connections": "999999999"},
@@ -65,7 +65,7 @@ func TestChangeSettings(t *testing.T) {
 		t.Errorf("after a restart: %+v", got)
 	}
 
-	// One with which the server does not start can be taken back.
+	// A setting that prevents the start can be reset.
 	all, err = a.Settings(ctx, o, map[string]string{"max_connections": "2", "work_mem": ""})
 	check(t, err)
 	if got := of(t, all, "work_mem"); got.Value != "4MB" || got.Given != "" {

@@ -46,13 +46,13 @@ func (a *Agent) localDSN(role, database string) string {
 		launch.QuoteConninfo(a.sockets()), port, role, database)
 }
 
-// dial opens a fresh connection. A server that is frozen takes it and says nothing: ctx must have a deadline.
+// dial opens a new connection. ctx must have a deadline, because a frozen server accepts connections and never answers.
 func dial(ctx context.Context, dsn string) (*pgx.Conn, error) {
 	cfg, err := pgx.ParseConfig(dsn)
 	if err != nil {
 		return nil, errors.New("the address of the server cannot be read") // the error would repeat the password
 	}
-	cfg.DefaultQueryExecMode = pgx.QueryExecModeExec // one round trip a query
+	cfg.DefaultQueryExecMode = pgx.QueryExecModeExec // one round trip for each query
 	return pgx.ConnectConfig(ctx, cfg)
 }
 
@@ -63,20 +63,20 @@ func hangUp(conn *pgx.Conn) {
 	_ = conn.Close(ctx)
 }
 
-// session is a connection to this server for a command. One is kept from command to command, for on a busy machine the server
-// takes longer to fork a process than to answer, and a command of a failover asks some ten times.
+// session is a connection to this server for a command. One session is kept between commands. On a busy machine the
+// server takes longer to fork than to answer, and a failover command sends about ten queries.
 type session struct {
 	*pgx.Conn
 	agent  *Agent
 	server *process  // that it is connected to
-	used   time.Time // last
+	used   time.Time // when it was last used
 }
 
-// surelyThere is for how long after its last use a session is not asked whether it is there: a command uses it several times.
+// surelyThere is how long after its last use a session is reused without a ping. One command uses it several times.
 const surelyThere = time.Second
 
-// connect returns a session with this server as the agent's role: the one that was kept, if it still answers, or a fresh one. The
-// caller calls done. That a kept one answers does not say that the server takes new ones: whoever wants to know that calls open.
+// connect returns a session with this server in the agent's role. It reuses the kept session if that still answers. The
+// caller calls done. A working session does not prove that the server accepts new connections. Call open to check that.
 func (a *Agent) connect(ctx context.Context) (*session, error) {
 	if s := a.kept.Swap(nil); s.answers(ctx) {
 		return s, nil
@@ -94,7 +94,7 @@ func (a *Agent) begin(ctx context.Context) (*session, error) {
 	return &session{Conn: conn, agent: a, server: server}, nil
 }
 
-// answers tells whether there is a session that can be used, and closes one that cannot.
+// answers tells whether the session exists and works. It closes a session that does not work.
 func (s *session) answers(ctx context.Context) bool {
 	if s == nil {
 		return false
@@ -114,7 +114,7 @@ func (s *session) done() {
 	}
 }
 
-// letGo closes what is kept between commands and questions.
+// letGo closes the sessions that are kept for commands and status requests.
 func (a *Agent) letGo() {
 	a.kept.Swap(nil).end()
 	a.cache.letGo()
@@ -127,8 +127,8 @@ func (s *session) end() {
 	}
 }
 
-// knock returns nil if this server takes a connection. It asks for encryption, which the server answers before it looks at who is there, and leaves;
-// that is in no log. See "SSLRequest" in the documentation of PostgreSQL's protocol.
+// knock returns nil if this server accepts a connection. It requests encryption and then disconnects. The server
+// answers that before authentication, and logs nothing. See "SSLRequest" in the documentation of PostgreSQL's protocol.
 func (a *Agent) knock(ctx context.Context) error {
 	_, port, _ := splitAddr(a.cfg.Listen)
 	conn, err := (&net.Dialer{}).DialContext(ctx, "unix", filepath.Join(a.sockets(), ".s.PGSQL."+port))
@@ -136,7 +136,7 @@ func (a *Agent) knock(ctx context.Context) error {
 		return err
 	}
 	defer func() { _ = conn.Close() }()
-	until, _ := ctx.Deadline() // without one it is the zero time, which is none here too
+	until, _ := ctx.Deadline() // the zero time means no deadline for conn too
 	request, err := (&pgproto3.SSLRequest{}).Encode(nil)
 	if err = errors.Join(err, conn.SetDeadline(until)); err != nil {
 		return err
@@ -150,8 +150,8 @@ func (a *Agent) knock(ctx context.Context) error {
 	return nil
 }
 
-// open makes a fresh connection to this server as the agent's role. One that says that it takes none yet is not asked: that would cost it a
-// process each time.
+// open makes a new connection to this server in the agent's role. It does not try while the lock file says that the
+// server is not ready, because each attempt would cost a process.
 func (a *Agent) open(ctx context.Context) (*pgx.Conn, error) {
 	if lines, err := launch.LockFile(a.cfg.Data); err == nil && len(lines) > 7 && lines[7] != "ready" {
 		return nil, fmt.Errorf("the server takes no connections yet: it is %q", lines[7])
@@ -202,8 +202,9 @@ func (a *Agent) ask(ctx context.Context, sql string, args []any, into ...any) er
 	return conn.QueryRow(ctx, sql, args...).Scan(into...)
 }
 
-// set makes settings that persist, and tells the server to read them; "" is the default of what has one, and empty else. A new
-// session has them when it returns. What is so already, in the file and in force, costs one question; a fence is always set.
+// set changes settings persistently and reloads the server. "" means the default if the setting has one, and otherwise
+// empty. When set returns, a new session has the values. A value that is already in the file and in effect costs one
+// query. A fence is always written.
 func (a *Agent) set(ctx context.Context, values ...setting) error {
 	conn, err := a.connect(ctx)
 	if err != nil {
@@ -213,7 +214,7 @@ func (a *Agent) set(ctx context.Context, values ...setting) error {
 	if done, err := a.change(ctx, conn, values); done || err != nil {
 		return err
 	}
-	// The server reads the settings, and tells all its sessions to, before it takes another connection.
+	// The server reloads, and signals all its sessions, before it accepts another connection.
 	told := make(chan error, 1)
 	go func() { told <- a.knock(ctx) }()
 	err = poll(ctx, "the settings are in force", 3*time.Millisecond, func(ctx context.Context) (bool, error) {
@@ -222,14 +223,14 @@ func (a *Agent) set(ctx context.Context, values ...setting) error {
 	return errors.Join(err, <-told)
 }
 
-// change writes those settings that are other ones and tells the server to read them. done says that all were so already.
+// change writes the settings that differ, and tells the server to reload. done means that none differed.
 func (a *Agent) change(ctx context.Context, conn *session, values []setting) (done bool, err error) {
 	if a.persists(values) {
 		if ok, err := inForce(ctx, conn.Conn, values); ok && err == nil {
 			return true, nil
 		}
 	}
-	// In one round trip, each a transaction of its own, which ALTER SYSTEM has to be.
+	// Send all in one round trip. Each statement is its own transaction, as ALTER SYSTEM requires.
 	p := conn.PgConn().StartPipeline(ctx)
 	send := func(sql string) {
 		p.SendQueryParams(sql, nil, nil, nil, nil)
@@ -251,7 +252,7 @@ func (a *Agent) change(ctx context.Context, conn *session, values []setting) (do
 	return false, nil
 }
 
-// persists tells whether the file that ALTER SYSTEM writes has the values already. It never says so of a fence.
+// persists tells whether ALTER SYSTEM's file already has the values. It always returns false for a fence.
 func (a *Agent) persists(values []setting) bool {
 	text, err := os.ReadFile(filepath.Join(a.cfg.Data, autoConf))
 	if err != nil {
@@ -295,19 +296,19 @@ func inForce(ctx context.Context, conn *pgx.Conn, values []setting) (bool, error
 
 type setting struct{ name, value string }
 
-// upstream is what a peer's server tells of itself.
+// upstream is what a peer's server reports about itself.
 type upstream struct {
 	system   string
 	standby  bool
 	epoch    uint64
 	timeline uint32
 	history  history
-	text     string // of history, as its file says it
+	text     string // the contents of the history file
 	lineage  lineage
-	received regions.LSN // until where it received the log before it was promoted; 0 where it does not know that any more
-	slot     bool        // it is known to keep the log for this region
-	slots    []string    // that keep the log for somebody
-	major    int         // its version; 0 where it was not asked
+	received regions.LSN // how far it had received WAL before its promotion; 0: no longer known
+	slot     bool        // it is known to keep WAL for this region
+	slots    []string    // the slots that still keep WAL
+	major    int         // its major version; 0 if it was not asked
 	ancestor ancestor    // see readPeer
 }
 
@@ -323,13 +324,15 @@ func (a *Agent) look(ctx context.Context, peer regions.ID) (upstream, error) {
 	return a.lookOver(ctx, conn, peer)
 }
 
-// call connects to a peer's server for SQL and for commands of replication, both of which a sender of the log takes in a database.
+// call connects to a peer's server for both SQL and replication commands. A WAL sender accepts both when it is
+// connected to a database.
 func (a *Agent) call(ctx context.Context, peer regions.ID) (*pgx.Conn, error) {
 	cfg, err := pgx.ParseConfig(a.conninfo(peer) + " replication=database")
 	if err != nil {
-		return nil, fmt.Errorf("the address of the server of %s cannot be read", peer) // the error would repeat it with the password
+		// Do not wrap the error, which would show the password.
+		return nil, fmt.Errorf("the address of the server of %s cannot be read", peer)
 	}
-	cfg.DefaultQueryExecMode = pgx.QueryExecModeSimpleProtocol // it knows no other
+	cfg.DefaultQueryExecMode = pgx.QueryExecModeSimpleProtocol // a WAL sender knows no other
 	conn, err := pgx.ConnectConfig(ctx, cfg)
 	if err != nil {
 		return nil, fmt.Errorf("ask the server of %s: %w", peer, err)
@@ -337,7 +340,7 @@ func (a *Agent) call(ctx context.Context, peer regions.ID) (*pgx.Conn, error) {
 	return conn, nil
 }
 
-// lookOver is look over a connection made by call.
+// lookOver is like look, but uses a connection from call.
 func (a *Agent) lookOver(ctx context.Context, conn *pgx.Conn, peer regions.ID) (u upstream, err error) {
 	u, err = a.readPeer(ctx, conn)
 	if err == nil && !u.standby {
@@ -352,11 +355,12 @@ func (a *Agent) lookOver(ctx context.Context, conn *pgx.Conn, peer regions.ID) (
 	return u, nil
 }
 
-// readUpstream reads what a server tells by SQL.
+// readUpstream reads the parts of an upstream that SQL provides.
 func readUpstream(ctx context.Context, conn *pgx.Conn) (u upstream, err error) {
 	u.major = launch.Major(conn.PgConn().ParameterStatus("server_version"))
 	err = conn.QueryRow(ctx, `SELECT pg_is_in_recovery(), (SELECT system_identifier::text FROM pg_control_system()),
-		CASE WHEN pg_is_in_recovery() THEN 0 ELSE ('x' || left(pg_walfile_name(pg_current_wal_flush_lsn()), 8))::bit(32)::int END,
+		CASE WHEN pg_is_in_recovery() THEN 0
+			ELSE ('x' || left(pg_walfile_name(pg_current_wal_flush_lsn()), 8))::bit(32)::int END,
 		(coalesce(pg_last_wal_receive_lsn(), '0/0') - '0/0')::int8,
 		(SELECT coalesce(array_agg(slot_name::text), '{}') FROM pg_replication_slots WHERE wal_status <> 'lost')`).
 		Scan(&u.standby, &u.system, &u.timeline, &u.received, &u.slots)
@@ -405,16 +409,19 @@ func (a *Agent) historyPath(timeline uint32) string {
 	return filepath.Join(a.cfg.Data, "pg_wal", fmt.Sprintf("%08X.history", timeline))
 }
 
-// lineage are the epochs of a server.
+// lineage records how each of a server's epochs began.
 type lineage map[uint64]regions.Beginning
 
-// readLineage reads the epoch of the control row and how each epoch began; nothing where there are no such tables.
+// readLineage reads the control row's epoch, and how each epoch began. It returns zero values if the tables do not
+// exist.
 func readLineage(ctx context.Context, conn *pgx.Conn) (epoch uint64, l lineage, err error) {
 	var epochs []byte
 	err = conn.QueryRow(ctx,
-		`SELECT epoch, (SELECT coalesce(json_object_agg(epoch, json_build_object('xid', xid::text, 'at', began_at::text)), '{}') FROM shortline.epochs)::text
+		`SELECT epoch,
+			(SELECT coalesce(json_object_agg(epoch, json_build_object('xid', xid::text, 'at', began_at::text)), '{}')
+				FROM shortline.epochs)::text
 		FROM shortline.control WHERE one`).Scan(&epoch, &epochs)
-	if sqlState(err) == stateNoTable { // or it has no epochs, as before version 2 of the schema
+	if sqlState(err) == stateNoTable { // perhaps only epochs is missing, as before schema version 2
 		epochs, err = nil, conn.QueryRow(ctx, "SELECT epoch FROM shortline.control WHERE one").Scan(&epoch)
 	}
 	switch {

@@ -18,18 +18,18 @@ import (
 //go:embed grants.sql
 var grants string
 
-// Grants is the SQL that makes the two roles of the agent with the least rights that they need; see the file for how to run it.
+// Grants returns the SQL that creates the agent's two roles with minimal rights. The file says how to run it.
 func Grants() string { return grants }
 
-// controlData is what pg_controldata tells of a data folder.
+// controlData is what pg_controldata reports about a data folder.
 type controlData struct {
 	system   string
 	state    string // "shut down", "in production", …
 	timeline uint32
-	needs    map[string]int // what a standby of this history has to allow at least; see needed
+	needs    map[string]int // the minimum limits for a standby of this history; see needed
 
 	checkpoint regions.LSN // where the last one begins
-	segment    uint64      // bytes in a file of the log
+	segment    uint64      // the size of a WAL segment in bytes
 	checksums  bool
 }
 
@@ -72,7 +72,8 @@ func (a *Agent) control(ctx context.Context) (c controlData, err error) {
 	return c, nil
 }
 
-// segmentBytes is the size of the log's files. A promotion copies the one that it ends in, which takes 30 ms for the usual 16 MB and 10 for these.
+// segmentBytes is the size of a WAL segment. A promotion copies the last segment. That takes 30 ms with the usual 16
+// MB, and 10 ms with this size.
 const segmentBytes = 4 << 20
 
 // initdb makes a folder with an empty database system.
@@ -90,8 +91,8 @@ func (a *Agent) initdb(ctx context.Context, dir string, segment uint64, checksum
 	return err
 }
 
-// bare leaves out what is a comment in the file that initdb has made. Each process reads all of it whenever a setting changes, and
-// half of its 800 lines' time is the comments'.
+// bare strips the comments from initdb's configuration file. Each process rereads its 800 lines whenever a setting
+// changes, and the comments take half of that time.
 func bare(conf string) string {
 	text := "# What initdb has chosen; the settings for Shortline are in " + ownConf +
 		", and postgresql.conf.sample of the installation explains all there are.\n"
@@ -103,8 +104,8 @@ func bare(conf string) string {
 	return text
 }
 
-// create makes a new database in the empty data folder. It is made beside it and moved there once it is complete, so that a
-// crash leaves nothing half made.
+// create makes a new database for the empty data folder. It builds it next to the folder and moves it there when it is
+// complete. So a crash leaves nothing half made.
 func (a *Agent) create(ctx context.Context) (err error) {
 	if a.cfg.Init.SQLErr != nil {
 		return fmt.Errorf("make a new database: %w", a.cfg.Init.SQLErr)
@@ -139,7 +140,7 @@ func (a *Agent) create(ctx context.Context) (err error) {
 	if err != nil {
 		return fmt.Errorf("make a new database: %w", err)
 	}
-	if other := a.seek(ctx); other != nil { // it was started at the same time
+	if other := a.seek(ctx); other != nil { // another region started at the same time
 		a.cfg.Data = data
 		return errors.Join(os.RemoveAll(fresh), a.copyFirst(other.id))
 	}

@@ -24,36 +24,36 @@ import (
 // ExecConfig sets up an Exec. Region, Dir and Command are required.
 type ExecConfig struct {
 	Region regions.ID
-	// Dir is where the orders that were seen are kept.
+	// Dir is the folder in which the highest order is saved.
 	Dir string
 	// Command is the operator's program with its first arguments; the verb comes after them.
 	Command []string
-	// Timeout bounds one run (30 s), FollowTimeout one of follow and checkpoint (10 min).
+	// Timeout bounds one run (30 s). FollowTimeout bounds a run of follow or checkpoint (10 min).
 	Timeout, FollowTimeout time.Duration
-	// BeginEpoch writes an epoch into the control row of the server, which is a primary. fork is 0 where nothing forked.
+	// BeginEpoch writes an epoch into the primary's control row. fork is 0 if nothing forked.
 	BeginEpoch func(ctx context.Context, epoch uint64, fork regions.LSN) error
 	Log        *slog.Logger
 }
 
-// Exec is a database that somebody else runs: each command is a run of the operator's program (docs/operations/exec-driver.md). It
-// implements regions.Database. What the program says is checked against what it said before and against what was asked
-// for; a contradiction is an error, and nothing is concluded from it.
+// Exec implements regions.Database for a database that somebody else runs. Each command runs the operator's program
+// (docs/operations/exec-driver.md). Its output is checked against its earlier output and against the command. A
+// contradiction is an error, and that output is not used.
 type Exec struct {
 	cfg    ExecConfig
-	busy   chan struct{} // held by the one command or look that is under way
+	busy   chan struct{} // held by the running command or status request
 	memory *memory
 
 	mu   sync.Mutex
 	last regions.DatabaseStatus // guarded by mu
 }
 
-// execFresh is how old the answer to Status may be: each is a run of the program.
+// execFresh is how long Status caches its result. Each refresh runs the program.
 const execFresh = 500 * time.Millisecond
 
 // maxExecOutput bounds what a run may print.
 const maxExecOutput = 1 << 20
 
-// NewExec makes an Exec and reads what it remembers; it runs nothing.
+// NewExec makes an Exec and reads its saved state. It runs nothing.
 func NewExec(cfg ExecConfig) (*Exec, error) {
 	var faults []error
 	if _, err := regions.ParseID(string(cfg.Region)); err != nil {
@@ -93,10 +93,10 @@ type execRequest struct {
 	Sync    []regions.ID  `json:"sync,omitempty"`    // set-sync
 	Epoch   uint64        `json:"epoch,omitempty"`   // promote
 	Primary regions.ID    `json:"primary,omitempty"` // follow
-	Fork    string        `json:"fork,omitempty"`    // follow; "" allows nothing but a copy
+	Fork    string        `json:"fork,omitempty"`    // follow; "" demands a fresh copy
 }
 
-// check refuses names that are none: the program may make addresses and commands of them.
+// check refuses invalid region names, because the program may build addresses and commands from them.
 func (r execRequest) check() error {
 	names := r.Sync
 	if r.Verb == "follow" {
@@ -110,7 +110,7 @@ func (r execRequest) check() error {
 	return nil
 }
 
-// execStatus is what it prints. Positions are as PostgreSQL writes them: 16/B374D848.
+// execStatus is what the program prints. Positions are in PostgreSQL's format: 16/B374D848.
 type execStatus struct {
 	Role      regions.Role          `json:"role"`
 	System    string                `json:"system"`
@@ -122,10 +122,10 @@ type execStatus struct {
 	ReadOnly  bool                  `json:"read_only"`
 	Sync      []regions.ID          `json:"sync"`
 	Standbys  map[regions.ID]string `json:"standbys"`
-	Fork      string                `json:"fork"` // promote alone
+	Fork      string                `json:"fork"` // only from promote
 }
 
-// run runs the program once. One that takes too long is killed with all that it started.
+// run runs the program once. On a timeout it is killed, together with its child processes.
 func (e *Exec) run(ctx context.Context, limit time.Duration, in execRequest) (out execStatus, err error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("it has not ended after %v", limit))
 	defer cancel()
@@ -160,7 +160,7 @@ func (e *Exec) run(ctx context.Context, limit time.Duration, in execRequest) (ou
 
 // bounded keeps the beginning of what is written to it.
 type bounded struct {
-	kept  bytes.Buffer // not embedded: its ReadFrom would pass Write by
+	kept  bytes.Buffer // not embedded, because its ReadFrom would bypass Write
 	limit int
 	over  bool
 }
@@ -179,10 +179,10 @@ func lastLine(text string) string {
 	return strings.TrimSpace(lines[len(lines)-1])
 }
 
-// mayMove says what may have changed since the status before: a server that was told to follow may have gone back.
+// mayMove says whether the server may have gone backwards since the last status. It may after it was told to follow.
 type mayMove bool
 
-// believe makes a status of what the program printed, unless that contradicts itself or what it printed before.
+// believe turns the program's output into a status. It fails if the output contradicts itself or earlier output.
 func (e *Exec) believe(out execStatus, moved mayMove) (s regions.DatabaseStatus, err error) {
 	m := e.memory.get()
 	s = regions.DatabaseStatus{Region: e.cfg.Region, Order: m.Order, Role: out.Role, System: out.System,
@@ -286,7 +286,7 @@ func (e *Exec) Status(ctx context.Context) (regions.DatabaseStatus, error) {
 	return e.look(ctx, mayMove(e.memory.get().Role == regions.RoleRejoin))
 }
 
-// command runs a verb and looks at the server afterwards; holds says what must be true then.
+// command runs a verb and then reads the status. holds checks that status.
 func (e *Exec) command(
 	ctx context.Context, limit time.Duration, in execRequest, moved mayMove, holds func(regions.DatabaseStatus) error,
 ) (s regions.DatabaseStatus, err error) {
@@ -315,7 +315,7 @@ func (e *Exec) command(
 	return s, nil
 }
 
-// Detach implements regions.Database. The position is looked at twice: it must not move any more.
+// Detach implements regions.Database. It reads the position twice, to check that it no longer moves.
 func (e *Exec) Detach(ctx context.Context, o regions.Order) (regions.DatabaseStatus, error) {
 	return e.command(ctx, e.cfg.Timeout, execRequest{Verb: "detach", Order: o}, false,
 		func(s regions.DatabaseStatus) error {
@@ -373,7 +373,8 @@ func (e *Exec) Follow(
 	})
 }
 
-// Rebuild implements regions.Rebuilder: a standby that follows nobody, and is to follow without a fork, has to be copied.
+// Rebuild implements regions.Rebuilder. It detaches the standby and tells it to follow without a fork, which demands a
+// copy.
 func (e *Exec) Rebuild(ctx context.Context, o regions.Order, primary regions.ID) (regions.DatabaseStatus, error) {
 	if s, err := e.Detach(ctx, o); err != nil {
 		return s, err
@@ -387,7 +388,7 @@ func (e *Exec) Checkpoint(ctx context.Context, o regions.Order) error {
 	return err
 }
 
-// Promote implements regions.Database. The fork has to fit the position that the standby was seen at.
+// Promote implements regions.Database. The reported fork must match the standby's position before the promotion.
 func (e *Exec) Promote(ctx context.Context, o regions.Order, epoch uint64) (p regions.Promotion, err error) {
 	p, err = e.promote(ctx, o, epoch)
 	e.cfg.Log.Info("command", "command", "promote", "order", o, "err", err)
@@ -397,7 +398,8 @@ func (e *Exec) Promote(ctx context.Context, o regions.Order, epoch uint64) (p re
 	return p, nil
 }
 
-// forkSlack is how far a fork may lie from the position before: a record that is there in part, and the records of the promotion.
+// forkSlack is how far a fork may lie from the position before the promotion. It allows for a partial record and for
+// the promotion's own records.
 const forkSlack = 16 << 20
 
 func (e *Exec) promote(ctx context.Context, o regions.Order, epoch uint64) (p regions.Promotion, err error) {
@@ -418,7 +420,7 @@ func (e *Exec) promote(ctx context.Context, o regions.Order, epoch uint64) (p re
 	if before.Role == regions.RoleStandby && before.Streaming {
 		return p, fmt.Errorf("it still streams from %s; detach it first: %w", before.Upstream, regions.ErrWrongRole)
 	}
-	if before.Role == regions.RoleStandby { // whoever asks again after a crash has to know that there is a fork
+	if before.Role == regions.RoleStandby { // a retry after a crash must know that there is a fork
 		if err := e.memory.update(func(r *remembered) { r.Promoted = &regions.Promotion{Epoch: epoch} }); err != nil {
 			return p, err
 		}
@@ -452,7 +454,7 @@ func (e *Exec) promote(ctx context.Context, o regions.Order, epoch uint64) (p re
 	if e.cfg.BeginEpoch != nil {
 		fork := p.Fork
 		if !forked {
-			fork = 0 // the same server goes on
+			fork = 0 // the same server continues
 		}
 		if err := e.cfg.BeginEpoch(ctx, epoch, fork); err != nil {
 			return p, err

@@ -12,7 +12,8 @@ import (
 	"github.com/shortline/shortline/regions"
 )
 
-// program writes an operator's program that answers status from a file and does for the other verbs what the given shell code says.
+// program writes an operator's program. It answers status from a file, and runs the given shell code for the other
+// verbs.
 func program(t *testing.T, verbs string) (e *Exec, say func(status string)) {
 	t.Helper()
 	dir := t.TempDir()
@@ -87,7 +88,7 @@ follow) echo '`+execFollows+`' > $D/status; echo '{}';;`)
 	}
 }
 
-// A program that hangs, fails or lies is refused with the reason, and nothing is concluded from it.
+// A program that hangs, fails or lies is refused with the reason, and its output is not used.
 func TestExecRefuses(t *testing.T) {
 	t.Parallel()
 	ctx := deadline(t)
@@ -136,7 +137,7 @@ func TestExecRefuses(t *testing.T) {
 			if test.name == "hangs" {
 				e.cfg.Timeout = 300 * time.Millisecond
 			}
-			e.last.At = time.Time{} // asks again
+			e.last.At = time.Time{} // expire the cache
 			say(test.second)
 			if err := test.do(e); err == nil || !strings.Contains(err.Error(), test.want) {
 				t.Errorf("%v, want %q", err, test.want)
@@ -145,7 +146,7 @@ func TestExecRefuses(t *testing.T) {
 	}
 }
 
-// Whoever commands a database names regions, and nothing else gets to the operator's program: it may look up addresses by what it is told.
+// Only valid region names reach the operator's program, because it may look up addresses by them.
 func TestExecPassesOnRegionsAlone(t *testing.T) {
 	t.Parallel()
 	e, _ := program(t, `follow|set-sync) touch $D/told; echo '{}';;`)

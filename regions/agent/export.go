@@ -25,10 +25,11 @@ import (
 // exportChunk is how many transactions are read at a time.
 const exportChunk = 1000
 
-// export writes what was committed past the fork to a file, and keeps its name. The server runs and nobody writes to it.
+// export writes the transactions committed past the fork to a file, and saves the file's name. The server must be
+// running, with nobody writing to it.
 //
-// Which transactions these are is told by the log itself: those whose commit lies past the fork. Numbers of transactions would not
-// do, for one that began before the fork may have ended after it, and the other server gives the numbers of the rest anew.
+// The commit records in the WAL identify these transactions. Xids cannot: a transaction may begin before the fork and
+// commit after it, and the other server reuses the later xids.
 func (a *Agent) export(ctx context.Context, j *job, me self, fork regions.LSN, u upstream) error {
 	if me.lineage == nil && me.epoch == 0 {
 		return a.note(func(r *rejoin) { r.Saved = true }) // no tables of ours
@@ -38,7 +39,7 @@ func (a *Agent) export(ctx context.Context, j *job, me self, fork regions.LSN, u
 		return err
 	}
 	if fork = commonEnd(mine, me, u, fork); fork == 0 {
-		return a.note(func(r *rejoin) { r.Saved = true }) // both are on the first timeline, of which a system has one
+		return a.note(func(r *rejoin) { r.Saved = true }) // both are on timeline 1, which is unique in a system
 	}
 	if err := a.replayed(ctx, me.position); err != nil {
 		return err
@@ -82,8 +83,8 @@ func (a *Agent) export(ctx context.Context, j *job, me self, fork regions.LSN, u
 	return a.note(func(r *rejoin) { r.Saved, r.Exported, r.Lost = true, name, lost })
 }
 
-// commonEnd is where this server's history and the other's part. Where both look the same to the end, this server's own
-// timeline is another one that has the same number.
+// commonEnd returns where this server's history and the upstream's diverge. If they look the same to the end, this
+// server's timeline is a different one with the same number.
 func commonEnd(mine history, me self, u upstream, told regions.LSN) regions.LSN {
 	theirs := append(slices.Clone(u.history), ended{u.timeline, ^regions.LSN(0)})
 	var last regions.LSN
@@ -112,7 +113,7 @@ func (a *Agent) replayed(ctx context.Context, position regions.LSN) error {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Minute)
 	defer cancel()
 	return poll(ctx, "the log is replayed", 50*time.Millisecond, func(ctx context.Context) (done bool, err error) {
-		// The last record may be there in part only, and never be replayed: a moment without progress is the end.
+		// The last record may be partial and never get replayed. So a moment without progress counts as the end.
 		var before, after regions.LSN
 		var standby bool
 		const sql = "SELECT pg_is_in_recovery(), (coalesce(pg_last_wal_replay_lsn(), '0/0') - '0/0')::int8"
@@ -127,7 +128,7 @@ func (a *Agent) replayed(ctx context.Context, position regions.LSN) error {
 
 var commitLine = regexp.MustCompile(`tx:\s+(\d+), lsn: ([0-9A-F]+/[0-9A-F]+), .*desc: COMMIT`)
 
-// commitsPast reads the transactions that were committed past the fork, in that order, from the log's files.
+// commitsPast reads the transactions committed past the fork from the WAL files, in commit order.
 func (a *Agent) commitsPast(ctx context.Context, mine history, me self, fork regions.LSN) (xids []uint64, err error) {
 	var next uint64
 	if err := a.ask(ctx, "SELECT pg_snapshot_xmax(pg_current_snapshot())::text::int8", nil, &next); err != nil {
@@ -147,7 +148,8 @@ func (a *Agent) commitsPast(ctx context.Context, mine history, me self, fork reg
 		}
 		cmd := a.fitting().Command("pg_waldump", "--path="+filepath.Join(a.cfg.Data, "pg_wal"), "--rmgr=Transaction",
 			fmt.Sprintf("--timeline=%d", part.timeline), "--start="+from.String(), "--end="+part.end.String(),
-			// Named, for else it learns the size of a segment from any file there is, and some are made ahead and empty.
+			// Name the segments. Otherwise pg_waldump takes the segment size from any file, and some are preallocated
+			// and empty.
 			segmentName(part.timeline, from, segment), segmentName(part.timeline, part.end-1, segment))
 		out, err := a.tools.run(ctx, cmd, nil)
 		var last regions.LSN
@@ -160,7 +162,7 @@ func (a *Agent) commitsPast(ctx context.Context, mine history, me self, fork reg
 			last, _ = regions.ParseLSN(m[2])
 			xids = append(xids, fullXID(short, next))
 		}
-		// The log may end within a record; that what came before could be read is all there is.
+		// The WAL may end inside a record. Everything before it has been read, so that is not an error.
 		if err != nil && (ctx.Err() != nil || !endOfLog(err)) {
 			return nil, fmt.Errorf("read the log from %s to %s (up to %s): %w", from, part.end, last, err)
 		}
@@ -168,20 +170,20 @@ func (a *Agent) commitsPast(ctx context.Context, mine history, me self, fork reg
 	return xids, nil
 }
 
-// segmentName is the file of the log that holds a position.
+// segmentName returns the name of the WAL file that holds a position.
 func segmentName(timeline uint32, at regions.LSN, size uint64) string {
 	number, perID := uint64(at)/size, 0x100000000/size
 	return fmt.Sprintf("%08X%08X%08X", timeline, number/perID, number%perID)
 }
 
-// endOfLog tells whether pg_waldump stopped where the log does.
+// endOfLog tells whether pg_waldump stopped at the end of the WAL.
 func endOfLog(err error) bool {
 	text := err.Error()
 	return strings.Contains(text, "error in WAL record at") || strings.Contains(text, "invalid record length") ||
 		strings.Contains(text, "could not find a valid record")
 }
 
-// fullXID completes the 32 bits that the log has of a transaction's number; next is the one that comes next.
+// fullXID extends a 32-bit xid from the WAL to 64 bits. next is the server's next xid.
 func fullXID(short, next uint64) uint64 {
 	full := next&^0xffffffff | short
 	if full > next && full >= 1<<32 {
@@ -299,7 +301,7 @@ func readTransactions(ctx context.Context, conn *pgx.Conn, xids []uint64) (map[u
 // kindNames are the kinds of changes as the table numbers them.
 var kindNames = map[int]string{1: "store", 2: "store-deleted", 3: "queue", 4: "key"}
 
-// readRequests adds the idempotency keys: their rows were made by the transactions.
+// readRequests adds the idempotency keys whose rows the transactions created.
 func readRequests(
 	ctx context.Context, conn *pgx.Conn, short []string, full map[string]uint64, all map[uint64]*LostTransaction,
 ) error {
@@ -345,8 +347,8 @@ func readRequests(
 	return nil
 }
 
-// cameOf finds the changes that came of a request by its answer, one for each item; nil where an item has none. The answer does
-// not name stores, so revs, values and the path have to tell.
+// cameOf finds a request's changes from its stored response, one for each item. It returns nil if an item has no
+// change. The response does not name stores, so cameOf matches by revs, values and the path.
 func cameOf(changes []LostChange, scope, answer string) ([]int, error) {
 	var items []struct {
 		Rev   uint64 `json:"rev"`
@@ -367,8 +369,8 @@ func cameOf(changes []LostChange, scope, answer string) ([]int, error) {
 		fits := func(c LostChange) bool { return c.Kind != "queue" && it.Rev != 0 && c.Rev == it.Rev }
 		if q := it.Queue; q != nil {
 			fits = func(c LostChange) bool {
-				return q.Applied && c.Kind == "queue" && c.Rev == q.Queue.Rev && c.Length != nil &&
-					*c.Length == q.Queue.Length &&
+				return q.Applied && c.Kind == "queue" && c.Rev == q.Queue.Rev &&
+					c.Length != nil && *c.Length == q.Queue.Length &&
 					c.ObservedAt != nil && c.ObservedAt.Equal(q.Queue.UpdatedAt)
 			}
 		}

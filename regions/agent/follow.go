@@ -17,8 +17,8 @@ import (
 	"github.com/shortline/shortline/regions"
 )
 
-// Follow implements regions.Database. What needs no rewind is in force when it returns. With a fork of 0 the server
-// is built anew, unless it follows that primary in that epoch already.
+// Follow implements regions.Database. If no rewind is needed, the change is in effect when it returns. A fork of 0
+// rebuilds the server, unless it already follows that primary in that epoch.
 func (a *Agent) Follow(
 	ctx context.Context, o regions.Order, primary regions.ID, fork regions.LSN,
 ) (regions.DatabaseStatus, error) {
@@ -39,7 +39,7 @@ func (a *Agent) FollowKnown(
 	return a.followAs(ctx, o, primary, fork, known)
 }
 
-// describe tells what others have to know to follow this server, a primary.
+// describe returns what standbys need to know to follow this primary.
 func (a *Agent) describe(ctx context.Context) (d regions.Upstream, err error) {
 	conn, err := a.connect(ctx)
 	if err != nil {
@@ -64,18 +64,18 @@ func (a *Agent) describe(ctx context.Context) (d regions.Upstream, err error) {
 	return d, nil
 }
 
-// attachment is whom a server was told to follow.
+// attachment records which upstream a server was told to follow.
 type attachment struct {
 	server  *process
 	primary regions.ID
 	epoch   uint64
 	at      time.Time
-	from    regions.LSN // where it was then; 0 where nobody looked
-	ahead   bool        // by LineUp, and not since that is a primary
+	from    regions.LSN // its position then; 0 if that was not read
+	ahead   bool        // attached by LineUp, and not again since the upstream's promotion
 }
 
-// attachTime is how long a standby that was attached is left to find its primary. Over a slow link the receiver takes seconds, and whoever
-// asks for the same again meanwhile would begin that anew, for ever.
+// attachTime is how long an attached standby is left alone to connect. Over a slow link the receiver takes seconds.
+// Repeated commands would otherwise restart it forever.
 const attachTime = 10 * time.Second
 
 // LineUp implements regions.Introducer.
@@ -95,7 +95,8 @@ func (a *Agent) LineUp(ctx context.Context, o regions.Order, behind regions.ID) 
 		if err := a.detach(ctx); err != nil {
 			return err
 		}
-		// Every server keeps a slot for each other, see sweepSlots. It is a standby of no epoch: it may have more than that one.
+		// The slot exists, because every server keeps one for each peer (see sweepSlots). The epoch is 0, because this
+		// standby may have more WAL than its upstream.
 		if err := a.attach(ctx, nil, behind, 0); err != nil {
 			return err
 		}
@@ -104,7 +105,7 @@ func (a *Agent) LineUp(ctx context.Context, o regions.Order, behind regions.ID) 
 	})
 }
 
-// followAs is Follow of a primary that is known, or that has to be asked (nil).
+// followAs implements Follow. known describes the primary. If it is nil, the primary is queried.
 func (a *Agent) followAs(
 	ctx context.Context, o regions.Order, primary regions.ID, fork regions.LSN, known *upstream,
 ) (s regions.DatabaseStatus, err error) {
@@ -124,7 +125,7 @@ func (a *Agent) followAs(
 	return a.freshStatus(ctx)
 }
 
-// admitBehind admits an order to follow a primary, if that can be.
+// admitBehind admits an order to follow a primary, which must be a known peer.
 func (a *Agent) admitBehind(primary regions.ID, o regions.Order) error {
 	switch {
 	case primary == a.cfg.Region:
@@ -156,12 +157,13 @@ func (a *Agent) follow(
 	}
 	call, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
-	var here regions.DatabaseStatus // read while the other server is asked: a new primary's first write may wait for this
+	// Read the own status while the other server is queried. A new primary's first write may be waiting for this.
+	var here regions.DatabaseStatus
 	var unread error
 	var reading sync.WaitGroup
 	defer reading.Wait()
 	reading.Go(func() { here, unread = a.freshStatus(call) })
-	var conn *pgx.Conn // nil: nothing has to be asked there
+	var conn *pgx.Conn // nil: the primary need not be queried
 	var u upstream
 	var err error
 	if known != nil {
@@ -184,7 +186,7 @@ func (a *Agent) follow(
 	if a.foreign(u) {
 		return a.followUpgraded(call, u, primary, o.Epoch)
 	}
-	// A fork of 0 comes again until the copy that it asked for is seen to stream.
+	// The controller repeats a fork of 0 until it sees the copy stream.
 	if m := a.mem().get(); m.Rejoin == nil && (fork != 0 || m.Upstream == primary && m.Epoch == o.Epoch) {
 		if reading.Wait(); unread != nil {
 			return unread
@@ -200,7 +202,7 @@ func (a *Agent) follow(
 	return a.beginRejoin(rejoin{Primary: primary, Epoch: o.Epoch, Fork: fork, Copy: fork == 0})
 }
 
-// arrives tells whether the server was started a moment ago to follow that primary. It need not be started again for that.
+// arrives tells whether the server was just started to follow that primary. It then needs no restart.
 func (a *Agent) arrives(s regions.DatabaseStatus, m *remembered, primary regions.ID, epoch uint64) bool {
 	server := a.server.Load()
 	return server.running() && !server.safe &&
@@ -226,8 +228,9 @@ func (a *Agent) suits(u upstream, primary regions.ID, epoch uint64) error {
 	return nil
 }
 
-// tryAttach makes a standby that runs, has the status s, and nothing that the primary has not, follow it. done is false where it takes
-// more, as it does where that was tried and the primary has thrown away the log that comes next.
+// tryAttach attaches a running standby with the status s, if it has nothing that the primary lacks. done is false if
+// attaching is not enough. That includes the case where an earlier attempt failed and the primary has removed the next
+// WAL.
 func (a *Agent) tryAttach(
 	ctx context.Context, s regions.DatabaseStatus, conn *pgx.Conn, u upstream, primary regions.ID, epoch uint64,
 ) (done bool, err error) {
@@ -241,14 +244,16 @@ func (a *Agent) tryAttach(
 		}
 	}
 	final := a.detached == server && s.Upstream == "" && !s.Streaming
-	if !final && s.Upstream == primary && !s.Streaming { // it may have begun to since
+	if !final && s.Upstream == primary && !s.Streaming { // it may have started to stream since
 		if s, err = a.freshStatus(ctx); err != nil {
 			return false, err
 		}
 	}
 	vain := last.server == server && last.primary == primary && last.epoch == epoch && last.from == s.Position &&
 		s.Upstream == primary && !s.Streaming
-	if !final && !(s.Upstream == primary && s.Streaming && s.Timeline == u.timeline) { // else its position moves, but never past the primary's
+	// Detach to get a final position. A standby that streams on the primary's timeline needs none: its position moves,
+	// but never past the primary's.
+	if !final && !(s.Upstream == primary && s.Streaming && s.Timeline == u.timeline) {
 		if err := a.detach(ctx); err != nil {
 			return false, err
 		}
@@ -273,19 +278,20 @@ func (a *Agent) tryAttach(
 	return true, err
 }
 
-// logGone tells whether a primary has thrown away the log that comes after a position: whoever is there asks for it for ever. Where that cannot be
-// told, it is taken to be there.
+// logGone tells whether a primary has removed the WAL after a position. A standby at that position would request it
+// forever. If the check fails, logGone returns false.
 func logGone(ctx context.Context, conn *pgx.Conn, at regions.LSN) (gone bool) {
-	// The name of a file begins with the timeline and ends with its place in the log.
+	// A WAL file's name begins with the timeline and ends with the position.
 	err := conn.QueryRow(ctx,
-		`SELECT pg_current_wal_flush_lsn() > $1::text::pg_lsn AND NOT EXISTS (SELECT FROM pg_ls_dir('pg_wal', false, false) AS name
+		`SELECT pg_current_wal_flush_lsn() > $1::text::pg_lsn
+		AND NOT EXISTS (SELECT FROM pg_ls_dir('pg_wal', false, false) AS name
 		WHERE length(name) = 24 AND right(name, 16) = right(pg_walfile_name($1::text::pg_lsn + 1), 16))`, at.String()).
 		Scan(&gone)
 	return err == nil && gone
 }
 
-// stay leaves a standby that lined up behind its primary as it is: over the connection that it has, it is told that the timeline has ended.
-// done is false where it has more than that primary.
+// stay keeps the connection of a standby that lined up behind its new primary. The standby learns over it that the
+// timeline has ended. done is false if it has more WAL than the primary.
 func (a *Agent) stay(
 	ctx context.Context, s regions.DatabaseStatus, u upstream, primary regions.ID, epoch uint64,
 ) (done bool, err error) {
@@ -307,18 +313,19 @@ func (a *Agent) stay(
 	return true, nil
 }
 
-// foretell has a standby know its new primary's timeline before it connects. Without that it asks for its own timeline there, is told that it
-// has ended, and asks for the history: three round trips more, for which every write waits.
+// foretell gives a standby its new primary's timeline before it connects. Otherwise it requests its old timeline,
+// learns that this has ended, and requests the history. Every write would wait for those three extra round trips.
 func (a *Agent) foretell(ctx context.Context, me self, u upstream) error {
 	said := a.logSize()
 	if given, err := a.giveHistory(me, u); !given || err != nil {
 		return err
 	}
-	if err := a.do(ctx, "SELECT pg_reload_conf()"); err != nil { // which has it look for more log, and for timelines where there is none
+	// A reload makes the server look for more WAL. If there is none, it looks for new timelines.
+	if err := a.do(ctx, "SELECT pg_reload_conf()"); err != nil {
 		return err
 	}
-	// It reads the settings as they are by then: were it told already whom to follow, it would connect without looking. That it has looked it
-	// says in its log only; if that is not heard in time, all is as it was.
+	// Wait until it has looked. If it found the new upstream in its settings, it would connect without looking. Only
+	// its log shows that it has looked. A timeout only loses the speed-up.
 	ctx, cancel := context.WithTimeout(ctx, foretellTime)
 	defer cancel()
 	news := fmt.Sprintf("new target timeline is %d\n", u.timeline)
@@ -329,8 +336,8 @@ func (a *Agent) foretell(ctx context.Context, me self, u upstream) error {
 	return nil
 }
 
-// giveHistory puts the history of its new primary's timeline where the server looks for it, unless it is there. The server has to have all of
-// its own timeline: had it less, and were it promoted before it had the rest, its history would say that it left that timeline later than it did.
+// giveHistory installs the history file of the new primary's timeline, unless it exists. The server must have all of
+// its own timeline. If it were promoted while it lacked a part, its history would record too late a fork.
 func (a *Agent) giveHistory(me self, u upstream) (given bool, err error) {
 	end, on := u.history.endOf(me.timeline)
 	path := a.historyPath(u.timeline)
@@ -340,17 +347,18 @@ func (a *Agent) giveHistory(me self, u upstream) (given bool, err error) {
 	if _, err := os.Stat(path); err == nil {
 		return false, nil
 	}
-	const whole = "pg_wal/shortline.history" // and the server's own, before it can come upon it
+	const whole = "pg_wal/shortline.history" // complete it and set its owner before the server can find it
 	if err := a.writeData(whole, u.text); err != nil {
 		return false, err
 	}
 	return true, os.Rename(filepath.Join(a.cfg.Data, whole), path)
 }
 
-// foretellTime is how long a standby may take to learn of a timeline. Connecting without that takes three round trips more.
+// foretellTime is how long a standby may take to learn of a timeline. Connecting without that takes three round trips
+// more.
 const foretellTime = 200 * time.Millisecond
 
-// self tells what this server, which runs, has.
+// self describes the history and position of this running server.
 func (a *Agent) self(ctx context.Context) (s self, err error) {
 	now := regions.DatabaseStatus{}
 	conn, err := a.connect(ctx)
@@ -365,7 +373,7 @@ func (a *Agent) self(ctx context.Context) (s self, err error) {
 	return a.selfOf(ctx, now)
 }
 
-// selfOf is self of a server whose status is known.
+// selfOf is like self, but uses a status that was already read.
 func (a *Agent) selfOf(ctx context.Context, now regions.DatabaseStatus) (s self, err error) {
 	conn, err := a.connect(ctx)
 	if err != nil {
@@ -377,9 +385,9 @@ func (a *Agent) selfOf(ctx context.Context, now regions.DatabaseStatus) (s self,
 	if s.epoch, s.lineage, err = readLineage(ctx, conn.Conn); err != nil || s.primary {
 		return s, err
 	}
-	// A standby may know of a timeline that left its own before the end of its log. It has nothing of that one, then.
+	// A standby may know of a timeline that forked before the end of its own WAL. It then has nothing of that timeline.
 	if h, err := a.ownHistory(s.timeline); err != nil || len(h) == 0 || s.position <= h[len(h)-1].end {
-		return s, nil // it is on the timeline that it says
+		return s, nil // the reported timeline is right
 	}
 	err = conn.QueryRow(ctx, `SELECT greatest((SELECT timeline_id FROM pg_control_checkpoint()),
 		(SELECT coalesce(max(('x' || left(name, 8))::bit(32)::int), 0) FROM pg_ls_waldir() WHERE length(name) = 24))`).
@@ -387,7 +395,8 @@ func (a *Agent) selfOf(ctx context.Context, now regions.DatabaseStatus) (s self,
 	return s, err
 }
 
-// attach tells a standby whom to follow; conn is one to that server, nil where that has the slot.
+// attach tells a standby which server to follow. conn is a connection to that server, or nil if it already has the
+// slot.
 func (a *Agent) attach(ctx context.Context, conn *pgx.Conn, primary regions.ID, epoch uint64) error {
 	if conn != nil {
 		if err := ensureSlot(ctx, conn, regionSlot(a.cfg.Region)); err != nil {
@@ -406,12 +415,13 @@ func (a *Agent) attach(ctx context.Context, conn *pgx.Conn, primary regions.ID, 
 	defer own.done()
 	a.detached = nil
 	a.attached = attachment{server: a.server.Load(), primary: primary, epoch: epoch, at: time.Now()}
-	// Whoever starts the receiver reads them by itself; no new session has to have them.
+	// The process that starts the receiver reads the settings itself. There is no need to wait until new sessions have
+	// them.
 	_, err = a.change(ctx, own, []setting{{slotName, regionSlot(a.cfg.Region)}, {conninfo, a.conninfo(primary)}})
 	return err
 }
 
-// makeSlot makes this region's slot at a peer's server, anew where it has lost its log.
+// makeSlot creates this region's slot at a peer's server. It replaces a slot that has lost its WAL.
 func (a *Agent) makeSlot(ctx context.Context, peer regions.ID) error {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
@@ -426,7 +436,7 @@ func (a *Agent) makeSlot(ctx context.Context, peer regions.ID) error {
 	return nil
 }
 
-// ensureSlot makes a slot that keeps the log from now on, unless there is one that still can.
+// ensureSlot creates a slot that keeps WAL from now on, unless a usable one exists.
 func ensureSlot(ctx context.Context, conn *pgx.Conn, name string) error {
 	if _, err := conn.Exec(ctx, "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE slot_name "+
 		"= $1 AND wal_status = 'lost' AND NOT active", name); err != nil {
@@ -440,11 +450,11 @@ func ensureSlot(ctx context.Context, conn *pgx.Conn, name string) error {
 	return err
 }
 
-// slack is how much log a standby keeps for others that may follow it after a promotion and be behind it, in bytes.
+// slack is how many bytes of WAL a standby keeps for peers that may be behind it when it is promoted.
 const slack = 256 << 20
 
-// sweepSlots keeps a slot for each peer here, and none for a region that was removed. On a standby nobody reads from them, so
-// they are moved on behind its position; on a primary those move that are used.
+// sweepSlots keeps a slot for each peer, and drops those of removed regions. Nobody reads from a standby's slots, so it
+// advances them behind the standby's position. A primary's slots advance when they are used.
 func (a *Agent) sweepSlots(ctx context.Context) error {
 	conn, err := a.connect(ctx)
 	if err != nil {
@@ -457,11 +467,13 @@ func (a *Agent) sweepSlots(ctx context.Context) error {
 	}
 	_, err = conn.Exec(ctx,
 		`SELECT pg_replication_slot_advance(slot_name, pg_last_wal_replay_lsn() - $1::numeric) FROM pg_replication_slots
-		WHERE pg_is_in_recovery() AND slot_type = 'physical' AND NOT active AND restart_lsn IS NOT NULL AND pg_last_wal_replay_lsn() - restart_lsn > $1::numeric`, int64(slack))
+		WHERE pg_is_in_recovery() AND slot_type = 'physical' AND NOT active AND restart_lsn IS NOT NULL
+			AND pg_last_wal_replay_lsn() - restart_lsn > $1::numeric`, int64(slack))
 	return errors.Join(append(faults, err)...)
 }
 
-// dropSlots ends the slots of regions that are no peers any more. One that is still in use stays until the next time.
+// dropSlots drops the slots of regions that are no longer peers. A slot that is still in use stays until the next
+// sweep.
 func (a *Agent) dropSlots(ctx context.Context, conn *pgx.Conn) error {
 	var faults []error
 	kept := slices.Sorted(maps.Keys(a.cfg.Peers))

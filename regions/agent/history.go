@@ -9,7 +9,7 @@ import (
 	"github.com/shortline/shortline/regions"
 )
 
-// history are the timelines before a server's own, oldest first, each with the position where the next one left it.
+// history lists the timelines before a server's own, oldest first. Each has the position where the next one left it.
 type history []ended
 
 type ended struct {
@@ -40,9 +40,9 @@ func parseHistory(text string) (h history, err error) {
 	return h, nil
 }
 
-// self is what has to be known of this server to make it follow another.
+// self holds the facts about this server that decide how it can follow another.
 type self struct {
-	primary  bool // its log may have an end of its own, and it has to be started anew as a standby
+	primary  bool // its WAL may end in records of its own, and it must restart as a standby
 	timeline uint32
 	position regions.LSN
 	lineage  lineage
@@ -61,12 +61,12 @@ const (
 
 func (w way) String() string { return [...]string{"attach", "rewind", "base backup"}[w] }
 
-// chooseWay decides how a server becomes a standby, and says why. fork is where its history left the other's, 0 where that
-// cannot be told.
+// chooseWay decides how a server becomes a standby, and says why. fork is where its history left the upstream's, or 0
+// if that is unknown.
 //
-// Timelines are numbers that two servers which were promoted apart give to different histories, so they count only where
-// no epoch tells the two apart: an epoch that began here and not, or otherwise, there was abandoned, and so was a promotion
-// that did not come to its epoch.
+// Two servers that were promoted separately can give the same timeline number to different histories. So timelines
+// count only if the epochs show no difference. An epoch was abandoned if it began here, but began differently or never
+// at the upstream. A promotion was abandoned if its epoch never began.
 func chooseWay(s self, u upstream) (w way, fork regions.LSN, why string) {
 	for _, e := range epochsOf(s.lineage) {
 		if b, there := u.lineage[e]; s.lineage[e] != b && u.lineage != nil {
@@ -105,10 +105,12 @@ func chooseWay(s self, u upstream) (w way, fork regions.LSN, why string) {
 		s.position, s.timeline, limit)
 }
 
-// partly tells whether what a standby has past the fork is only the beginning of a record, as receivers are sent the log without
-// regard to records. A promotion ends where the last whole record ends of what that server had received; so whoever received no more
-// of the same timeline has no whole record past there either, and throws the rest away once it follows. That is PostgreSQL's own way
-// only as long as the record began in the segment that it will ask for, which is at least 1 MiB.
+// partly tells whether a standby has only the beginning of a record past the fork. That happens because WAL is sent
+// without regard to record boundaries.
+//
+// A promotion forks at the end of the last whole record that the server had received. So a standby that received no
+// more of the same timeline has no whole record past the fork either. It discards the rest once it follows. PostgreSQL
+// does that only if the record began in the segment that it will request. A segment has at least 1 MiB.
 func (s self) partly(u upstream, limit regions.LSN) bool {
 	last := len(u.history) - 1
 	return !s.primary && last >= 0 && u.history[last].timeline == s.timeline && s.position <= u.received &&

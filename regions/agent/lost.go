@@ -10,8 +10,8 @@ import (
 	"github.com/shortline/shortline/regions"
 )
 
-// A file of lost writes has a LostHeader on its first line, a LostTransaction on each line after it, in the order in which they were
-// committed, and a LostEnd on its last.
+// A file of lost writes begins with a LostHeader line and ends with a LostEnd line. Each line between them is a
+// LostTransaction, in commit order.
 
 // LostHeader says what the file is.
 type LostHeader struct {
@@ -21,7 +21,7 @@ type LostHeader struct {
 	System  string      `json:"system"`
 	Primary regions.ID  `json:"primary"` // whose history counts instead
 	Epoch   uint64      `json:"epoch"`   // that this server was in
-	Fork    regions.LSN `json:"fork"`    // up to here the histories are one
+	Fork    regions.LSN `json:"fork"`    // the histories are the same up to here
 	End     regions.LSN `json:"end"`
 	Written time.Time   `json:"written_at"`
 }
@@ -44,7 +44,7 @@ type LostTransaction struct {
 	Requests []LostRequest `json:"requests,omitempty"`
 }
 
-// LostChange is the state that one row had after it. Kind is "queue", "store", "store-deleted" or "key".
+// LostChange is one row's state after the transaction. Kind is "queue", "store", "store-deleted" or "key".
 type LostChange struct {
 	Kind       string          `json:"kind"`
 	ID         string          `json:"id"`
@@ -53,13 +53,13 @@ type LostChange struct {
 	ObservedAt *time.Time      `json:"observed_at,omitempty"`
 	Hash       []byte          `json:"hash,omitempty"` // of a key's secret
 	Body       json.RawMessage `json:"body,omitempty"` // the store or key
-	// Notes are those of the queue's line (shortline.LineNotes). Where nothing else changed, Rev is 0 and the length means nothing.
+	// Notes are the queue's shortline.LineNotes. If only they changed, Rev is 0 and Length has no meaning.
 	Notes json.RawMessage `json:"notes,omitempty"`
 }
 
-// LostRequest is a request with its idempotency key. By is the id of the API key that made it. Changes are the places in
-// LostTransaction.Changes of what came of it; it is nil where something came of it that is no change, such as an
-// update that was not applied.
+// LostRequest is a request with its idempotency key. By is the id of the API key that made it. Changes are the indexes
+// of its results in LostTransaction.Changes. Changes is nil if any result is not a change, such as an update that was
+// not applied.
 type LostRequest struct {
 	By       string    `json:"by"`
 	Scope    string    `json:"scope"`
@@ -69,7 +69,7 @@ type LostRequest struct {
 	Changes  []int     `json:"changes,omitempty"`
 }
 
-// LostEnd tells that the file is whole.
+// LostEnd shows that the file is complete.
 type LostEnd struct {
 	End          bool   `json:"end"`
 	Transactions int    `json:"transactions"`
@@ -81,8 +81,8 @@ type LostEnd struct {
 // maxLostLine bounds a line that is read: an import commits a thousand stores of 32 KiB at most.
 const maxLostLine = 64 << 20
 
-// ReadLost reads a file of lost writes and hands over each transaction with the number of its line, until one returns an error.
-// Lines that people removed are not missed; ends says whether the last line is there.
+// ReadLost reads a file of lost writes. It calls each for every transaction, with its line number, and stops at the
+// first error. Lines that an operator removed are no error. ends says whether the LostEnd line is there.
 func ReadLost(r io.Reader, each func(line int, tx LostTransaction) error) (h LostHeader, ends bool, err error) {
 	lines := bufio.NewScanner(r)
 	lines.Buffer(make([]byte, 64<<10), maxLostLine)

@@ -29,7 +29,7 @@ func TestMain(m *testing.M) {
 	goleak.VerifyTestMain(m)
 }
 
-// long bounds what should take a moment; nothing depends on how long it takes.
+// long is the timeout for steps that should take a moment. No test depends on their speed.
 const long = time.Minute
 
 func deadline(t testing.TB) context.Context {
@@ -56,13 +56,13 @@ func eventually(t testing.TB, what string, ok func() bool) {
 	}
 }
 
-// The ports for servers of these tests: below those of internal/planet, which other packages' tests use meanwhile and keep free while a server
-// of theirs is down, and below those that kernels hand out.
+// These tests' ports lie below the kernel's ephemeral ports, and below those of internal/planet. Other packages' tests
+// use the latter at the same time, and need them free while a server is down.
 const firstPort, ports = 10000, 4000
 
 var nextPort atomic.Int64
 
-// freeAddr is an address of loopback at which nobody listens. No two are the same, since a server may be down for a while.
+// freeAddr returns an unused loopback address. It never returns one twice, because a server may be down for a while.
 func freeAddr(t testing.TB) string {
 	t.Helper()
 	nextPort.CompareAndSwap(0, 1+rand.Int64N(ports))
@@ -77,7 +77,7 @@ func freeAddr(t testing.TB) string {
 	return ""
 }
 
-// world is some regions' agents in this process.
+// world runs several regions' agents in this process.
 type world struct {
 	t    testing.TB
 	dir  string
@@ -87,7 +87,7 @@ type world struct {
 	all  map[regions.ID]*run
 }
 
-// run is an agent that runs.
+// run is a running agent.
 type run struct {
 	*Agent
 	cancel context.CancelFunc
@@ -228,7 +228,7 @@ func (w *world) dsn(id regions.ID, role string) string {
 		host, port, role, launch.QuoteConninfo(testPassword))
 }
 
-// exec runs SQL as the superuser through the socket, past every fence.
+// exec runs SQL as the superuser through the socket, bypassing any fence.
 func (w *world) exec(id regions.ID, sql string) {
 	w.t.Helper()
 	check(w.t, w.tryAs(id, superuser, sql))

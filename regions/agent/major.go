@@ -27,7 +27,7 @@ type ancestor struct {
 	End      regions.LSN `json:"end"` // its log ended here or a few bytes before
 }
 
-// ownAncestor reads the ancestor of this data folder. A file that cannot be read names none.
+// ownAncestor reads this data folder's ancestor. An unreadable file means that there is none.
 func (a *Agent) ownAncestor() (from ancestor) {
 	text, err := os.ReadFile(filepath.Join(a.cfg.Data, ancestorFile))
 	if err != nil || json.Unmarshal(text, &from) != nil {
@@ -36,13 +36,13 @@ func (a *Agent) ownAncestor() (from ancestor) {
 	return from
 }
 
-// foreign tells whether a server is of another database system than the one that the agent remembers.
+// foreign tells whether a server belongs to another database system than the one that the agent remembers.
 func (a *Agent) foreign(u upstream) bool {
 	own := a.mem().get().System
 	return own != "" && u.system != own
 }
 
-// readPeer is readUpstream of a peer's server. It adds the ancestor of a foreign one.
+// readPeer is like readUpstream, but also reads the ancestor of a foreign server.
 func (a *Agent) readPeer(ctx context.Context, conn *pgx.Conn) (upstream, error) {
 	u, err := readUpstream(ctx, conn)
 	if err != nil || !a.foreign(u) {
@@ -56,7 +56,7 @@ func (a *Agent) readPeer(ctx context.Context, conn *pgx.Conn) (upstream, error) 
 	return u, err
 }
 
-// continues tells whether the server is of a database system, or was upgraded from it.
+// continues tells whether the server belongs to a database system, or was upgraded from it.
 func (u upstream) continues(system string) bool {
 	return u.system == system || u.ancestor.System == system
 }
@@ -88,13 +88,13 @@ func (a *Agent) toolsOf(u upstream, peer regions.ID) (tools, error) {
 	return tools{programs}, nil
 }
 
-// otherMajor tells whether there is a data folder, and of another major version than a peer's.
+// otherMajor tells whether a data folder exists and has another major version than the peer.
 func (a *Agent) otherMajor(u upstream) bool {
 	own := launch.DataVersion(a.cfg.Data)
 	return own != 0 && own != u.major
 }
 
-// retired is a free name for a data folder that one of another version replaces: data.15, else data.15.2 and so on.
+// retired returns a free name for a data folder that another version replaces: data.15, then data.15.2 and so on.
 func retired(data string) string {
 	first := fmt.Sprintf("%s.%d", data, launch.DataVersion(data))
 	for name, n := first, 2; ; name, n = fmt.Sprintf("%s.%d", first, n), n+1 {

@@ -40,7 +40,7 @@ func (w twoMajors) upgrade(ctx context.Context, id regions.ID) error {
 	return err
 }
 
-// lead starts a primary that needs nobody's word.
+// lead starts a primary that needs no confirmation.
 func (w twoMajors) lead(id regions.ID) regions.DatabaseStatus {
 	w.t.Helper()
 	w.start(id, func(c *Config) { c.Alone = true })

@@ -14,58 +14,58 @@ import (
 	"github.com/shortline/shortline/regions"
 )
 
-// remembered is what an agent must know after its own death.
+// remembered is the state that must survive a crash of the agent.
 type remembered struct {
 	Region regions.ID    `json:"region"`
 	System string        `json:"system,omitempty"` // the server's identity, "" until it was seen
 	Order  regions.Order `json:"order"`            // the highest command seen
-	// Role is what the server was last commanded to be; RoleRejoin while it is made a standby. Epoch is that of the primary that
-	// it is, is being made, or follows.
+	// Role is the server's last commanded role. It is RoleRejoin while the server is being made a standby. Epoch is the
+	// epoch of the primary that the server is, is becoming, or follows.
 	Role     regions.Role `json:"role"`
 	Epoch    uint64       `json:"epoch"`
 	Upstream regions.ID   `json:"upstream,omitempty"`
-	// Promoted is the last promotion that was begun here. With a Fork it is complete.
+	// Promoted is the last promotion that began here. It is complete if it has a Fork.
 	Promoted *regions.Promotion `json:"promoted,omitempty"`
-	// Confirmed says that a primary may take writes; it is taken back before each start.
+	// Confirmed means that a primary may take writes. It is cleared before each start.
 	Confirmed bool         `json:"confirmed,omitempty"`
 	Sync      []regions.ID `json:"sync"`
 	Rejoin    *rejoin      `json:"rejoin,omitempty"`
 	// Made says that the database was made here, and that no other region's server has been seen to share it.
 	Made bool `json:"made,omitempty"`
-	// Slots are the regions for which this server keeps log, so that it can stop when one is removed.
+	// Slots are the regions for which this server keeps WAL. The list lets it drop the slot of a removed region.
 	Slots []regions.ID `json:"slots,omitempty"`
 }
 
-// rejoin is a rejoin under way, so that it goes on after a crash of the agent.
+// rejoin is the saved state of a running rejoin. It lets the rejoin continue after a crash of the agent.
 type rejoin struct {
 	Primary regions.ID  `json:"primary"`
 	Epoch   uint64      `json:"epoch"`
 	Fork    regions.LSN `json:"fork"`
 	// Copy says that only a base backup will do.
 	Copy bool `json:"copy,omitempty"`
-	// Rewinding says that pg_rewind was started and has not ended well: the folder is of use to nothing but another rewind.
+	// Rewinding means that pg_rewind was started. Until it succeeds, only another rewind can use the folder.
 	Rewinding bool `json:"rewinding,omitempty"`
-	// Rewound says that it has ended well since, or that a copy has taken the folder's place: all that is left is to start the server
-	// behind Primary.
+	// Rewound means that the rewind has succeeded, or that a copy has replaced the folder. It only remains to start the
+	// server as a standby of Primary.
 	Rewound bool `json:"rewound,omitempty"`
-	// Spare says that the primary has all that the folder has, so that it may go before the copy comes.
+	// Spare means that the primary has everything in the folder. So the folder may be removed before the copy is made.
 	Spare bool `json:"spare,omitempty"`
-	// Failed says that a rewind, or the start after it, has failed once, as it does when either server is killed meanwhile. The
-	// second time only a copy will do.
+	// Failed means that a rewind, or the start after it, has failed once. That happens if either server is killed
+	// meanwhile. A second failure forces a copy.
 	Failed bool `json:"failed,omitempty"`
-	// Saved says that the export is done; Exported is its file, which is named before it is written so that an export that was cut
-	// off writes the same one again; empty where nothing was lost.
+	// Saved means that the export is done. Exported is its file, or empty if nothing was lost. The name is saved before
+	// the file is written, so an interrupted export rewrites the same file.
 	Saved    bool   `json:"saved,omitempty"`
 	Exported string `json:"exported,omitempty"`
 	Lost     int    `json:"lost,omitempty"`
 }
 
-// memory keeps it in a file. Its methods may be called from several goroutines.
+// memory keeps the remembered state in a file. It is safe for concurrent use.
 type memory struct {
 	path    string
 	mu      sync.Mutex // held by update
 	now     atomic.Pointer[remembered]
-	written []byte // what the file holds, as far as it was written here; guarded by mu
+	written []byte // what this process last wrote to the file; guarded by mu
 }
 
 // openMemory reads the file, or begins without one. A file of another region is refused.
@@ -93,14 +93,16 @@ func openMemory(path string, region regions.ID) (*memory, error) {
 // get returns what is remembered; it must not be changed.
 func (m *memory) get() *remembered { return m.now.Load() }
 
-// update changes a copy and keeps it. When it returns nil, that is on disk; else nothing has changed.
+// update changes a copy of the state and saves it. If it returns nil, the change is on disk. Otherwise nothing has
+// changed.
 func (m *memory) update(change func(*remembered)) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.writeLocked(change)
 }
 
-// updateAhead is update that does not wait for the disk: kept does, and returns what came of it. Updates that begin later are written later.
+// updateAhead is like update, but does not wait for the disk. kept waits, and returns the result. Updates are written
+// in the order in which they begin.
 func (m *memory) updateAhead(change func(*remembered)) (kept func() error) {
 	written := make(chan error, 1)
 	m.mu.Lock()
@@ -129,14 +131,14 @@ func (m *memory) writeLocked(change func(*remembered)) error {
 	return nil
 }
 
-// admit refuses an order that is older than one seen before, and keeps a newer one. The caller holds Agent.busy.
+// admit refuses an order below the highest seen, and saves a higher one. The caller holds Agent.busy.
 func (m *memory) admit(o regions.Order) error {
 	kept, err := m.admitAhead(o)
 	return errors.Join(err, kept())
 }
 
-// admitAhead is admit that does not wait for the disk. Whoever carries the order out calls kept before the answer: an order that nobody was told
-// is done may be forgotten in a crash, as if it had never come.
+// admitAhead is like admit, but does not wait for the disk. The caller must call kept before it responds. A crash may
+// erase an order that was never confirmed, as if it had never come.
 func (m *memory) admitAhead(o regions.Order) (kept func() error, err error) {
 	nothing := func() error { return nil }
 	seen := m.get().Order

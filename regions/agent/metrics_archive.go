@@ -17,21 +17,21 @@ var (
 		"ended, or the last copy for a standby; 0: none is known. Known only where the log is archived.")
 )
 
-// sqlArchiving finds backups by the file that PostgreSQL keeps of the last one, beside its log, until the next.
+// sqlArchiving finds the last backup by the file that PostgreSQL keeps beside the WAL until the next backup.
 const sqlArchiving = `SELECT coalesce(extract(epoch FROM last_archived_time), 0)::float8, failed_count::float8,
 	(SELECT coalesce(extract(epoch FROM max(modification)), 0)::float8 FROM pg_ls_waldir() WHERE name LIKE '%.backup')
 	FROM pg_stat_archiver`
 
-// tellArchiving tells how the server gets on with archiving its log and with backups; nothing while it does not answer.
+// tellArchiving reports on WAL archiving and backups. It reports nothing while the server does not answer.
 func (a *Agent) tellArchiving(out gauge.Out) {
 	if p := a.server.Load(); !p.running() || p.safe || a.job.Load() != nil {
-		return // as Status: nobody else's connection while the server is made or copied
+		return // like Status, do not connect while the database is being created or copied
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), askWithin)
 	defer cancel()
 	conn, err := a.open(ctx)
 	if err != nil {
-		return // shortline_db_role tells it
+		return // shortline_db_role reports it
 	}
 	defer hangUp(conn)
 	var archived, failures, backup float64

@@ -36,8 +36,8 @@ var (
 // collectWithin is how long one scrape may take to hear from the database.
 const collectWithin = 2 * time.Second
 
-// StatusCollector tells the status of a database, whoever runs it. data is a folder on its disk, "" where that is not on
-// this machine.
+// StatusCollector reports a database's status, with any driver. data is a folder on its disk, or "" if the disk is on
+// another machine.
 func StatusCollector(db regions.Database, data string) prometheus.Collector {
 	return gauge.New(func(out gauge.Out) { tellStatus(out, db, data) },
 		descRole, descPosition, descEpoch, descStreaming, descPaused, descFenced, descSync, descStandby,

@@ -12,11 +12,11 @@ import (
 	"time"
 )
 
-// A standby has to allow at least as many connections, processes and locks as its primary. PostgreSQL does not start one that allows fewer, and pauses
-// the replay of one that runs: it goes on to receive, shows its readers the past, and cannot be promoted. The log tells what the primary allows, and
-// the data folder remembers it.
+// A standby must allow at least as many connections, processes and locks as its primary. Otherwise PostgreSQL refuses
+// to start it, or pauses its replay if it is running. A paused standby still receives WAL, but serves stale data and
+// cannot be promoted. The WAL carries the primary's limits, and the data folder records them.
 
-// needed are these settings, by the names that pg_controldata has for them.
+// needed maps pg_controldata's names for these settings to PostgreSQL's.
 var needed = map[string]string{
 	"max_connections setting":      "max_connections",
 	"max_worker_processes setting": "max_worker_processes",
@@ -25,7 +25,7 @@ var needed = map[string]string{
 	"max_locks_per_xact setting":   "max_locks_per_transaction",
 }
 
-// enough are the arguments with which a standby starts that is configured to allow less than it needs.
+// enough returns the start arguments that raise a standby's configured limits to what it needs.
 func (a *Agent) enough(ctx context.Context) (args []string, err error) {
 	c, err := a.control(ctx)
 	if err != nil {
@@ -45,12 +45,12 @@ func (a *Agent) enough(ctx context.Context) (args []string, err error) {
 	return args, nil
 }
 
-// usual is what PostgreSQL allows where nobody has said anything.
+// usual has PostgreSQL's defaults.
 var usual = map[string]int{"max_connections": 100, "max_worker_processes": 8, "max_wal_senders": 10,
 	"max_prepared_transactions": 0, "max_locks_per_transaction": 64}
 
-// configured is one of these settings as the server would have it after a start. Mostly the files say so; PostgreSQL knows it exactly, and takes a process
-// for each answer.
+// configured returns the value that one of these settings would have after a start. The files usually tell. PostgreSQL
+// knows it exactly, but asking it costs a process each time.
 func (a *Agent) configured(ctx context.Context, name string) (int, error) {
 	text := map[string]string{}
 	for _, file := range []string{autoConf, ownConf, "postgresql.conf"} { // the first that has it wins
@@ -73,11 +73,11 @@ func (a *Agent) configured(ctx context.Context, name string) (int, error) {
 	return strconv.Atoi(value)
 }
 
-// needsEvery is how often it is looked why a standby replays nothing.
+// needsEvery is how often the agent checks why a standby's replay is paused.
 const needsEvery = time.Second
 
-// outgrown restarts a standby whose replay has paused because its primary allows more than before: it starts with enough. One that people have
-// paused is left alone. The caller holds busy.
+// outgrown restarts a standby whose replay paused because the primary raised a limit. The standby then starts with the
+// higher limit. A standby that an operator paused is left alone. The caller holds busy.
 func (a *Agent) outgrown(ctx context.Context) error {
 	p := a.server.Load()
 	a.cache.mu.Lock()

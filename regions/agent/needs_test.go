@@ -6,7 +6,8 @@ import (
 	"github.com/shortline/shortline/regions"
 )
 
-// A primary that allows more than its standbys leaves none of them behind, whether they run then or start later, and they can take its place.
+// Standbys keep up when the primary raises its limits, whether they are running or start later. They can still replace
+// it.
 func TestStandbyAllowsWhatItsPrimaryDoes(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, 3)
@@ -34,7 +35,7 @@ func TestStandbyAllowsWhatItsPrimaryDoes(t *testing.T) {
 		}
 	}
 
-	// One that people have paused is left as it is.
+	// A standby that an operator paused is left alone.
 	pid := w.await(b, "streaming", streams).PID
 	w.exec(b, "SELECT pg_wal_replay_pause()")
 	w.exec(a, "INSERT INTO public.t VALUES (2)")

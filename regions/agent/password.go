@@ -12,11 +12,11 @@ import (
 	"github.com/shortline/shortline/internal/durable"
 )
 
-// passFile is where the password of replication stands: PostgreSQL writes how it reaches a primary into its log, and programs show it in
-// the list of processes. PostgreSQL reads it at every connection.
+// passFile is the file with the replication password. The password stays out of connection strings, because they appear
+// in PostgreSQL's log and in the process list. PostgreSQL reads the file for every connection.
 func (a *Agent) passFile() string { return filepath.Join(a.cfg.Dir, "replication.pass") }
 
-// password is that of replication: what Config.PasswordFile says now, or Config.Password.
+// password returns the replication password: the current contents of Config.PasswordFile, or Config.Password.
 func (a *Agent) password() (string, error) {
 	if a.cfg.PasswordFile == "" {
 		return a.cfg.Password, nil
@@ -32,7 +32,7 @@ func (a *Agent) password() (string, error) {
 	return string(line), nil
 }
 
-// writePassFile keeps the password for the connections from now on.
+// writePassFile saves the password for future connections.
 func (a *Agent) writePassFile() error {
 	password, err := a.password()
 	if err != nil {
@@ -49,10 +49,10 @@ func (a *Agent) writePassFile() error {
 	return nil
 }
 
-// renewEvery is how often the file of the password is read.
+// renewEvery is how often the password file is read.
 const renewEvery = time.Second
 
-// renewal reads the password again where a file has it.
+// renewal rereads the password if it comes from a file.
 type renewal struct {
 	at   time.Time
 	told string

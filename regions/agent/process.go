@@ -15,16 +15,16 @@ import (
 	"github.com/shortline/shortline/internal/launch"
 )
 
-// process is a server, started here or by an agent before this one.
+// process is a server that this agent or an earlier one started.
 type process struct {
 	*launch.Process
-	safe  bool // started so that nobody but the agent reaches it
+	safe  bool // started so that only the agent can connect
 	began time.Time
 }
 
 func (p *process) running() bool { return p != nil && p.Running() }
 
-// adopt returns the server that an agent before this one has left, or nil.
+// adopt returns the server that an earlier agent left running, or nil.
 func (a *Agent) adopt(ctx context.Context) *process {
 	lines, err := launch.LockFile(a.cfg.Data)
 	if err != nil || len(lines) < 5 {
@@ -47,8 +47,8 @@ func (a *Agent) adopt(ctx context.Context) *process {
 	return p
 }
 
-// stop ends the server, fast within the limit, else at once, and waits until it is gone. One that does not answer, frozen
-// or not, is killed without being asked. The caller holds busy.
+// stop ends the server and waits until it is gone. It tries a fast shutdown, and after limit an immediate one. A server
+// that does not answer is killed at once, whether it is frozen or not. The caller holds busy.
 func (a *Agent) stop(ctx context.Context, limit time.Duration) error {
 	p := a.server.Load()
 	if !p.running() {
@@ -92,11 +92,12 @@ func (a *Agent) kill(p *process) error {
 	}
 }
 
-// endOrphans ends processes whose server was killed: they serve nobody, and some wait for ever for a client or a standby. Those of a
-// server that lives are left alone. It returns what is left.
+// endOrphans kills the processes whose server was killed. They serve nobody, and some wait forever for a client or a
+// standby. It leaves a live server's processes alone. It returns the remaining processes.
 func (a *Agent) endOrphans() (left []int) {
 	if lines, err := launch.LockFile(a.cfg.Data); err == nil && len(lines) > 0 {
-		if pid, err := strconv.Atoi(strings.TrimPrefix(lines[0], "-")); err == nil && serves(pid, a.cfg.Data) { // "-": a single user's
+		// A "-" before the pid means single-user mode.
+		if pid, err := strconv.Atoi(strings.TrimPrefix(lines[0], "-")); err == nil && serves(pid, a.cfg.Data) {
 			return descendants(0, a.cfg.Data)
 		}
 	}
@@ -110,8 +111,8 @@ func (a *Agent) endOrphans() (left []int) {
 	}
 }
 
-// start starts the server as its role demands and returns when the process is there; see ready. A primary begins fenced.
-// With safe, nobody but the agent reaches it and nothing can be written. The caller holds busy.
+// start starts the server in its role, and returns once the process exists (see ready). A primary starts fenced. With
+// safe, only the agent can connect and nothing can be written. The caller holds busy.
 func (a *Agent) start(safe bool) error {
 	if a.server.Load().running() {
 		return errors.New("start the server: it runs already")
@@ -126,9 +127,10 @@ func (a *Agent) start(safe bool) error {
 	if safe {
 		host = ""
 	}
-	// What identifies the server is not in a file, so that no backup or rewind brings another one's.
-	args := []string{"-D", a.cfg.Data, "-c", "listen_addresses=" + host, "-c", "port=" + port, "-c",
-		"unix_socket_directories=" + a.sockets(),
+	// The server's identity goes on the command line. In a file, a backup or rewind would replace it with another
+	// server's.
+	args := []string{"-D", a.cfg.Data, "-c", "listen_addresses=" + host, "-c", "port=" + port,
+		"-c", "unix_socket_directories=" + a.sockets(),
 		"-c", "unix_socket_permissions=0700", "-c", "cluster_name=" + string(a.cfg.Region)}
 	if safe {
 		args = append(args, "-c", "default_transaction_read_only=on", "-c", "synchronous_standby_names="+nobody,
@@ -169,7 +171,7 @@ func (a *Agent) ready(ctx context.Context) error {
 	return a.readyUnless(ctx, func() error { return nil })
 }
 
-// readyUnless is ready that gives up where hopeless says why.
+// readyUnless is like ready, but gives up when hopeless returns an error.
 func (a *Agent) readyUnless(ctx context.Context, hopeless func() error) error {
 	p := a.server.Load()
 	err := poll(ctx, "the server takes SQL", 20*time.Millisecond, func(ctx context.Context) (bool, error) {
@@ -188,7 +190,7 @@ func (a *Agent) readyUnless(ctx context.Context, hopeless func() error) error {
 
 func (a *Agent) logPath() string { return filepath.Join(a.cfg.Dir, "postgres.log") }
 
-// logSize is how long the server's log is, 0 where there is none.
+// logSize returns the size of the server's log, or 0 if there is none.
 func (a *Agent) logSize() int64 {
 	info, err := os.Stat(a.logPath())
 	if err != nil {
@@ -197,7 +199,7 @@ func (a *Agent) logSize() int64 {
 	return info.Size()
 }
 
-// logSince is what the server has logged since its log was that long, a megabyte of it at most.
+// logSince returns up to a megabyte of the server's log, starting at the offset size.
 func (a *Agent) logSince(size int64) string {
 	f, err := os.Open(a.logPath())
 	if err != nil {
@@ -208,10 +210,11 @@ func (a *Agent) logSince(size int64) string {
 	return string(text)
 }
 
-// lastLog is why the server ended by its log, for errors.
+// lastLog returns the logged reason why the server exited, for error messages.
 func (a *Agent) lastLog() string { return reason(a.logSince(max(0, a.logSize()-16<<10))) }
 
-// reason is the last error in a server's log with what belongs to it, where nothing but the server's end comes after it; else the last lines.
+// reason returns the last error in a server's log with its details, if only the server's exit follows it. Otherwise it
+// returns the last lines.
 func reason(log string) string {
 	lines := strings.Split(strings.TrimSpace(log), "\n")
 	last := lines[max(0, len(lines)-5):]
@@ -219,7 +222,7 @@ func reason(log string) string {
 		if !strings.Contains(lines[i], " FATAL: ") && !strings.Contains(lines[i], " PANIC: ") ||
 			strings.Contains(lines[i], "the database system is") ||
 			strings.Contains(lines[i], "terminating connection") ||
-			strings.Contains(lines[i], "connection to client lost") { // what clients are told
+			strings.Contains(lines[i], "connection to client lost") { // messages to clients
 			continue
 		}
 		end := i + 1
@@ -227,7 +230,7 @@ func reason(log string) string {
 			strings.Contains(lines[end], " HINT: ") || strings.Contains(lines[end], " CONTEXT: ")) {
 			end++
 		}
-		if strings.Contains(strings.Join(lines[end:], "\n"), " terminated by signal ") { // it did not end because of that
+		if strings.Contains(strings.Join(lines[end:], "\n"), " terminated by signal ") { // that error was not the cause
 			break
 		}
 		last = lines[i:end]

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// serves tells whether the process is there and is a server of the data folder: that is where it works.
+// serves tells whether the process is alive and is a server of the data folder, which must be its working directory.
 func serves(pid int, data string) bool {
 	proc := "/proc/" + strconv.Itoa(pid)
 	cwd, err := os.Readlink(proc + "/cwd")
@@ -22,13 +22,13 @@ func serves(pid int, data string) bool {
 	if err != nil {
 		return false
 	}
-	// The name stands in parentheses and may hold anything.
+	// The name is in parentheses and may contain any character.
 	fields := strings.Fields(string(stat[strings.LastIndexByte(string(stat), ')')+1:]))
 	return len(fields) > 0 && fields[0] != "Z" && fields[0] != "X"
 }
 
-// descendants are the processes of the server of a data folder, but for the one given, which its waiter reaps. A killed
-// server's may outlive it: one that is stopped does not notice.
+// descendants returns the server processes of a data folder. It omits the given one, which its waiter reaps. Processes
+// may outlive a killed server, because a stopped process does not notice the death.
 func descendants(but int, data string) (pids []int) {
 	all, _ := os.ReadDir("/proc")
 	for _, e := range all {

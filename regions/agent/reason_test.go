@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// What people are told of a server that does not start begins with the reason, however much is logged after it.
+// The message about a server that fails to start begins with the reason, however much is logged after it.
 func TestReasonOfAnEnd(t *testing.T) {
 	const at = "2026-12-01 10:00:00.000 UTC [7] "
 	ends := at + "LOG:  startup process (PID 8) exited with exit code 1\n" + at +

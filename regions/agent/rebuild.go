@@ -36,7 +36,7 @@ func (a *Agent) rebuild(ctx context.Context, o regions.Order, primary regions.ID
 	}
 	if j := a.job.Load(); j != nil {
 		if now := a.mem().get().Rejoin; now != nil && (now.Copy || now.Rewound) && now.Primary == primary {
-			return nil // it is at it
+			return nil // already in progress
 		}
 		if err := j.end(ctx); err != nil {
 			return err
@@ -53,8 +53,8 @@ func (a *Agent) rebuild(ctx context.Context, o regions.Order, primary regions.ID
 	return a.beginRejoin(rejoin{Primary: primary, Epoch: o.Epoch, Copy: true})
 }
 
-// makeRoom removes the data folder before its copy comes, if the disk cannot hold both and the primary has all that is
-// in it. A folder of another major version always stays.
+// makeRoom removes the data folder before the copy, if the disk cannot hold both and the primary has all of its data. A
+// folder of another major version always stays.
 func (a *Agent) makeRoom(u upstream) error {
 	free := FreeBytes(filepath.Dir(a.cfg.Data))
 	if !a.mem().get().Rejoin.Spare || a.otherMajor(u) || free < 0 || folderBytes(a.cfg.Data) < free-noRoom {
@@ -62,13 +62,13 @@ func (a *Agent) makeRoom(u upstream) error {
 	}
 	a.cfg.Log.Info("the disk has no room for two copies: the old one is removed first, for the primary has all of it",
 		"data", a.cfg.Data, "free", free)
-	if err := a.note(func(r *rejoin) { r.Rewinding = true }); err != nil { // from here on it is of use to nobody
+	if err := a.note(func(r *rejoin) { r.Rewinding = true }); err != nil { // the folder is unusable from here on
 		return err
 	}
 	return os.RemoveAll(a.cfg.Data)
 }
 
-// folderBytes is what the files in a folder take, as far as they can be seen.
+// folderBytes returns the total size of the files that it can see in a folder.
 func folderBytes(dir string) (sum int64) {
 	_ = filepath.WalkDir(dir, func(_ string, d fs.DirEntry, err error) error {
 		if err != nil {

@@ -21,8 +21,8 @@ import (
 	"github.com/shortline/shortline/replication/postgres"
 )
 
-// A target that was promoted and given up has the timeline's number in common with the one that took its place, and may have its
-// fork in common, too: it is built anew.
+// A target that was promoted and abandoned is rebuilt. It has the same timeline number as its replacement, and may have
+// the same fork.
 func TestAbandonedTarget(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, 3)
@@ -49,7 +49,7 @@ func TestAbandonedTarget(t *testing.T) {
 	eventually(t, "the copy has what counts", func() bool {
 		return w.query(b, "SELECT string_agg(i::text, ',') FROM public.t") == "1"
 	})
-	// Asked again, it does not begin again.
+	// A repeated command does not restart the copy.
 	s, err := w.all[b].Follow(ctx, w.order(3, 2), c, 0)
 	if check(t, err); s.Role != regions.RoleStandby {
 		t.Errorf("asked again: %+v", s)
@@ -57,14 +57,15 @@ func TestAbandonedTarget(t *testing.T) {
 	_ = a
 }
 
-// A standby comes back after the primary has thrown its log away, and so does a primary after another has taken its place: both are copied anew.
+// A standby returns after the primary has removed the WAL that it needs. So does a replaced primary. Both are copied
+// afresh.
 func TestLogThrownAway(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, 3)
 	w.startAll()
 	a, b, c := w.ids[0], w.ids[1], w.ids[2]
 	ctx := deadline(t)
-	forget := func(id regions.ID) { // all log but the newest
+	forget := func(id regions.ID) { // removes all but the newest WAL
 		w.exec(id, "ALTER SYSTEM SET max_slot_wal_keep_size = '4MB'")
 		w.exec(id, "ALTER SYSTEM SET wal_keep_size = 0")
 		w.exec(id, "SELECT pg_reload_conf()")
@@ -89,7 +90,8 @@ func TestLogThrownAway(t *testing.T) {
 		for end := time.Now().Add(40 * time.Second); ; time.Sleep(time.Second) { // as a controller does
 			_, err := w.all[id].Follow(ctx, o, primary, fork)
 			s := w.await(id, "there", func(regions.DatabaseStatus) bool { return true })
-			if err == nil && streams(s) && s.Upstream == primary && s.Position >= regions.LSN(written) { // one that asks in vain streams for a moment too
+			// A standby that requests removed WAL also streams for a moment.
+			if err == nil && streams(s) && s.Upstream == primary && s.Position >= regions.LSN(written) {
 				return
 			}
 			if time.Now().After(end) {
@@ -114,7 +116,7 @@ func TestLogThrownAway(t *testing.T) {
 	copied(a, c, w.order(2, 1), p.Fork)
 }
 
-// A standby that starts behind its primary is left to that when it is told to follow.
+// Follow leaves a standby alone that is already starting behind that primary.
 func TestFollowWhileItStarts(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, 2)
@@ -127,7 +129,8 @@ func TestFollowWhileItStarts(t *testing.T) {
 		c.Bin = wrapped(t,
 			"postgres",
 			fmt.Sprintf(
-				`case "$*" in *cluster_name=*) echo started >>%s; until [ -e %s ] || [ ! -d %s ]; do sleep 0.05; done ;; esac
+				`case "$*" in *cluster_name=*) echo started >>%s;
+until [ -e %s ] || [ ! -d %s ]; do sleep 0.05; done ;; esac
 exec $REAL "$@"`, starts, gate, w.dir))
 	})
 	eventually(t, "the server starts", func() bool { _, err := os.Stat(starts); return err == nil })
@@ -140,7 +143,8 @@ exec $REAL "$@"`, starts, gate, w.dir))
 	}
 }
 
-// wrapped makes a folder with PostgreSQL's programs in which one is a shell script; REAL in it is the real one.
+// wrapped makes a folder of PostgreSQL's programs in which a shell script replaces one. REAL in the script is the real
+// program.
 func wrapped(t *testing.T, program, script string) string {
 	t.Helper()
 	real, err := launch.FindPostgres("")
@@ -173,7 +177,7 @@ func fileMode(path string) os.FileMode {
 	return info.Mode()
 }
 
-// A rewind that is killed midway with its agent is taken up by the next one.
+// The next agent resumes a rewind that was killed together with its agent.
 func TestInterruptedRewind(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, 2)
@@ -215,7 +219,7 @@ func TestInterruptedRewind(t *testing.T) {
 	})
 }
 
-// onSmallDisk gives a region's folder, which it returns, a disk of its own that has no room for two copies.
+// onSmallDisk puts a region's folder on its own disk, which has no room for two copies. It returns the folder.
 func (w *world) onSmallDisk(id regions.ID) (dir string) {
 	w.t.Helper()
 	dir = w.cfg[id].Dir
@@ -241,7 +245,7 @@ func TestDiskFull(t *testing.T) {
 	w.await(b, "short of room", func(s regions.DatabaseStatus) bool {
 		return strings.HasPrefix(s.Err, "the disk of "+filepath.Join(dir, "data")+" is full (")
 	})
-	// As a controller would ask whose state says that this server's history was abandoned.
+	// Ask like a controller whose state says that this server's history was abandoned.
 	check(t, w.all[b].mem().update(func(r *remembered) { r.Epoch = 0 }))
 	s, err := w.all[b].Follow(deadline(t), w.order(1, 1), a, 0)
 	check(t, err)
@@ -268,7 +272,8 @@ func (w *world) copied(id, b regions.ID) {
 	}
 }
 
-// Who is copied anew because people want it loses nothing that only it had, and a standby that has no such thing leaves no file of lost writes.
+// A rebuild on request saves the writes that only this server has. A standby without such writes leaves no file of lost
+// writes.
 func TestRebuild(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, 3)
@@ -306,7 +311,8 @@ func TestRebuild(t *testing.T) {
 	}
 }
 
-// A server that was restored to a moment keeps the settings that say so, and its copies have them too: they follow all the same.
+// A server that was restored to a point in time keeps its recovery target, and its copies inherit it. They still
+// follow.
 func TestCopyOfARestoredServer(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, 2)
@@ -326,7 +332,7 @@ func TestCopyOfARestoredServer(t *testing.T) {
 	}
 }
 
-// Where the disk does not hold two copies the old one goes first, if the primary has all of it.
+// If the disk cannot hold two copies, the old one is removed first, provided that the primary has all of it.
 func TestRebuildWithoutRoom(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, 2)
@@ -340,8 +346,8 @@ func TestRebuildWithoutRoom(t *testing.T) {
 	w.copied(b, a)
 }
 
-// TestRejoinTime measures how long an old primary with 100 MB of its own and 1 GB in all takes to come back. It is run by
-// hand: SHORTLINE_TEST_REJOIN=1 go test -run TestRejoinTime -v -timeout 20m ./regions/agent
+// TestRejoinTime measures how long an old primary with 100 MB of its own and 1 GB in all takes to come back. It is run
+// by hand: SHORTLINE_TEST_REJOIN=1 go test -run TestRejoinTime -v -timeout 20m ./regions/agent
 func TestRejoinTime(t *testing.T) {
 	if os.Getenv("SHORTLINE_TEST_REJOIN") == "" {
 		t.Skip("set SHORTLINE_TEST_REJOIN=1 to measure it")

@@ -17,19 +17,19 @@ import (
 	"github.com/shortline/shortline/regions"
 )
 
-// job is a rejoin under way. While there is one, it alone touches the server.
+// job is a running rejoin. While it exists, only it touches the server.
 type job struct {
 	what    rejoin
 	cancel  chan struct{}
 	once    sync.Once
 	done    chan struct{}
-	unready int // how often the server did not start to be examined; only the worker touches it
+	unready int // failed starts in examine; only the worker touches it
 
 	mu  sync.Mutex
 	now regions.RejoinStatus // guarded by mu
 }
 
-// end calls it off and waits until it has ended.
+// end cancels the job and waits until it has ended.
 func (j *job) end(ctx context.Context) error {
 	j.once.Do(func() { close(j.cancel) })
 	select {
@@ -59,17 +59,17 @@ func (j *job) saved(file string, lost int) {
 	j.now.Exported, j.now.Lost = file, lost
 }
 
-// beginRejoin keeps what is to be done and hands it to the worker. The caller holds busy, and no job is under way.
+// beginRejoin saves the rejoin and hands it to the worker. The caller holds busy, and no job is running.
 func (a *Agent) beginRejoin(what rejoin) error {
 	m := a.mem().get()
-	// A standby of this very primary in this very epoch has nothing that did not come from there.
-	what.Spare = what.Spare || what.Epoch != 0 && m.Role == regions.RoleStandby && m.Upstream == what.Primary &&
-		m.Epoch == what.Epoch
+	// A standby of the same primary in the same epoch got all of its data from there.
+	what.Spare = what.Spare ||
+		what.Epoch != 0 && m.Role == regions.RoleStandby && m.Upstream == what.Primary && m.Epoch == what.Epoch
 	if old := m.Rejoin; old != nil {
-		// What the one before has done stays done: a folder that is half rewound has nothing more to save.
+		// Keep the previous rejoin's progress. A half-rewound folder has nothing more to save.
 		what.Rewinding, what.Saved, what.Exported, what.Lost = old.Rewinding, old.Saved, old.Exported, old.Lost
 		what.Copy = what.Copy || old.Copy
-		if old.Primary == what.Primary && old.Epoch == what.Epoch { // else the folder is of another history
+		if old.Primary == what.Primary && old.Epoch == what.Epoch { // otherwise the folder has another history
 			what.Rewound, what.Spare = old.Rewound, old.Spare
 		}
 	}
@@ -83,11 +83,11 @@ func (a *Agent) beginRejoin(what rejoin) error {
 	j.step("begin", 0, 0)
 	j.saved(what.Exported, what.Lost)
 	a.job.Store(j)
-	a.jobs <- j // has room: one at a time
+	a.jobs <- j // never blocks, because there is one job at a time
 	return nil
 }
 
-// work carries out rejoins, each until it is done or called off.
+// work runs each rejoin until it is done or cancelled.
 func (a *Agent) work(ctx context.Context) error {
 	for {
 		select {
@@ -99,7 +99,7 @@ func (a *Agent) work(ctx context.Context) error {
 	}
 }
 
-// rejoin tries until it succeeds, with growing pauses.
+// rejoin retries with backoff until it succeeds.
 func (a *Agent) rejoin(ctx context.Context, j *job) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -130,7 +130,7 @@ func (a *Agent) rejoin(ctx context.Context, j *job) {
 			break
 		}
 		if errors.Is(err, errNoPrimary) {
-			pause = time.Second // it costs nobody anything
+			pause = time.Second // this retry is cheap
 		}
 		a.cfg.Log.Warn("rejoin", "primary", j.what.Primary, "epoch", j.what.Epoch, "again_in", pause, "err", err)
 		select {
@@ -145,13 +145,13 @@ func (a *Agent) rejoin(ctx context.Context, j *job) {
 	close(j.done)
 }
 
-// rejoinOnce makes the server a standby. What it has done stays done where it has to begin anew.
+// rejoinOnce makes one attempt to turn the server into a standby. The next attempt keeps its progress.
 func (a *Agent) rejoinOnce(ctx context.Context, j *job) error {
 	what := a.mem().get().Rejoin
 	if what == nil {
 		return nil
 	}
-	if what.Epoch == 0 { // nobody has said of whom
+	if what.Epoch == 0 { // no controller has named the primary
 		if err := a.firstCopy(ctx); err != nil {
 			return err
 		}
@@ -159,7 +159,7 @@ func (a *Agent) rejoinOnce(ctx context.Context, j *job) error {
 	}
 	u, err := a.look(ctx, what.Primary)
 	if err == nil {
-		epoch := cmp.Or(what.Epoch, u.epoch) // the first copy is of whoever is there
+		epoch := cmp.Or(what.Epoch, u.epoch) // the first copy accepts any epoch
 		err = a.suits(u, what.Primary, epoch)
 	}
 	if err != nil {
@@ -201,8 +201,8 @@ func (a *Agent) rejoinOnce(ctx context.Context, j *job) error {
 	return a.startAsStandby(ctx, j, what, u)
 }
 
-// failed notes that the short way has failed; a base backup is the way out, which takes hours where a rewind takes seconds, so it is
-// taken only the second time.
+// failed records that a rewind, or the start after it, has failed. Only the second failure falls back to a base backup,
+// because that takes hours and a rewind takes seconds.
 func (a *Agent) failed(ctx context.Context, cause error) error {
 	if ctx.Err() != nil {
 		return cause
@@ -213,7 +213,7 @@ func (a *Agent) failed(ctx context.Context, cause error) error {
 	return cause
 }
 
-// note changes what is remembered of the rejoin.
+// note changes the saved state of the rejoin.
 func (a *Agent) note(change func(*rejoin)) error {
 	return a.mem().update(func(m *remembered) {
 		if m.Rejoin != nil {
@@ -224,11 +224,11 @@ func (a *Agent) note(change func(*rejoin)) error {
 	})
 }
 
-// unreadableAfter is how often a server has to fail to start before it counts as one that cannot be started. A process that has not quite
-// gone, or a disk without room, makes it fail too.
+// unreadableAfter is how many starts must fail before a server counts as unable to start. A lingering process or a full
+// disk also makes a start fail.
 const unreadableAfter = 3
 
-// examine starts the server so that nobody but the agent reaches it, saves what only it has, and chooses the way.
+// examine starts the server privately, saves the writes that only it has, and chooses how it rejoins.
 func (a *Agent) examine(ctx context.Context, j *job, what *rejoin, u upstream) (way, error) {
 	j.step("export", 0, 0)
 	p := a.server.Load()
@@ -247,7 +247,7 @@ func (a *Agent) examine(ctx context.Context, j *job, what *rejoin, u upstream) (
 			return 0, err
 		}
 	}
-	start, cancel := context.WithTimeout(ctx, 10*time.Minute) // recovery of what a crash left
+	start, cancel := context.WithTimeout(ctx, 10*time.Minute) // for crash recovery
 	err := a.ready(start)
 	cancel()
 	if err != nil {
@@ -272,7 +272,8 @@ func (a *Agent) examine(ctx context.Context, j *job, what *rejoin, u upstream) (
 		if err := a.note(func(r *rejoin) { r.Saved, r.Spare = true, true }); err != nil {
 			return 0, err
 		}
-	} else if (how != wayAttach || what.Copy) && !what.Saved && left < me.position { // else all that it has is part of the history there
+	} else if (how != wayAttach || what.Copy) && !what.Saved && left < me.position {
+		// Only in this case may it have unsaved writes that the primary's history lacks.
 		if err := a.export(ctx, j, me, fork, u); err != nil {
 			return 0, fmt.Errorf("save what only this server has: %w", err)
 		}
@@ -283,13 +284,13 @@ func (a *Agent) examine(ctx context.Context, j *job, what *rejoin, u upstream) (
 			"why", fmt.Sprintf("%s has thrown away the log after %s", what.Primary, next))
 		return wayCopy, nil
 	}
-	if how == wayAttach && me.primary { // no more than the primary has, but a clean end of its log would be
+	if how == wayAttach && me.primary { // it is not ahead of the primary, but would be after a clean shutdown
 		how = wayRewind
 	}
 	return how, nil
 }
 
-// thrownAway is logGone of a peer that has to be called for that.
+// thrownAway connects to a peer and calls logGone.
 func (a *Agent) thrownAway(ctx context.Context, peer regions.ID, at regions.LSN) bool {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
@@ -301,10 +302,11 @@ func (a *Agent) thrownAway(ctx context.Context, peer regions.ID, at regions.LSN)
 	return logGone(ctx, conn, at)
 }
 
-// keptAside ends the name of a data folder that a copy has taken the place of, and that may have something for people.
+// keptAside is the suffix of a replaced data folder that may still hold data for an operator.
 const keptAside = ".unread"
 
-// unreadable decides about a server that cannot be started: what it has, unless that is saved, is kept aside for people by copyAnew.
+// unreadable handles a server that cannot start. Unless its data is already saved, copyAnew keeps its folder for an
+// operator.
 func (a *Agent) unreadable(cause error) error {
 	if now := a.mem().get().Rejoin; now.Saved || now.Spare {
 		return a.note(func(r *rejoin) { r.Copy = true })
@@ -312,13 +314,13 @@ func (a *Agent) unreadable(cause error) error {
 	kept := a.cfg.Data + keptAside
 	a.cfg.Log.Error("the server cannot be started to save what only it has; its folder is kept",
 		"err", cause, "kept", kept)
-	if err := os.RemoveAll(kept); err != nil { // of an earlier failure
+	if err := os.RemoveAll(kept); err != nil { // left by an earlier failure
 		return err
 	}
 	return a.note(func(r *rejoin) { r.Saved, r.Copy, r.Exported = true, true, kept })
 }
 
-// rewind takes back what the primary does not have. The server is down.
+// rewind undoes the changes that the primary does not have. The server must be down.
 func (a *Agent) rewind(ctx context.Context, j *job, primary regions.ID) error {
 	c, err := a.control(ctx)
 	if err != nil {
@@ -346,7 +348,7 @@ func (a *Agent) rewind(ctx context.Context, j *job, primary regions.ID) error {
 	return a.note(func(r *rejoin) { r.Rewound = true })
 }
 
-// follow takes the progress from what a program prints.
+// follow reads the progress from a program's output.
 func (j *job) follow(step string) func(string) {
 	return func(line string) {
 		if m := progressLine.FindStringSubmatch(line); m != nil {
@@ -357,8 +359,8 @@ func (j *job) follow(step string) func(string) {
 	}
 }
 
-// checkpointAt makes a peer's server ready to be rewound from: until its first checkpoint its control file tells of the timeline
-// before.
+// checkpointAt prepares a peer's server as the source of a rewind. Until its first checkpoint, its control file names
+// the previous timeline.
 func (a *Agent) checkpointAt(ctx context.Context, peer regions.ID) error {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Minute)
 	defer cancel()
@@ -373,7 +375,7 @@ func (a *Agent) checkpointAt(ctx context.Context, peer regions.ID) error {
 	return nil
 }
 
-// startAsStandby starts the server, which is down, behind its primary. The files that a rewind or a backup has brought are the
+// startAsStandby starts the stopped server as a standby of its primary. After a rewind or backup its files are the
 // other server's.
 func (a *Agent) startAsStandby(ctx context.Context, j *job, what *rejoin, u upstream) error {
 	j.step("start", 0, 0)
@@ -393,7 +395,7 @@ func (a *Agent) startAsStandby(ctx context.Context, j *job, what *rejoin, u upst
 			r.Promoted = nil
 		}
 		if what.Copy || what.Rewinding {
-			r.Promoted = nil // what is here now is the primary's history
+			r.Promoted = nil // the folder now has the primary's history
 		}
 	})
 	if err != nil {
@@ -408,7 +410,8 @@ func (a *Agent) startAsStandby(ctx context.Context, j *job, what *rejoin, u upst
 	start, cancel := context.WithTimeout(ctx, 10*time.Minute)
 	defer cancel()
 	err = a.readyUnless(start, func() error {
-		// It says so every five seconds. Three times are no coincidence, as one is where it takes turns with an archive.
+		// The server logs this every five seconds. Once can be harmless, if it alternates with an archive. Three times
+		// are not.
 		if strings.Count(a.logSince(said), "has already been removed") < 3 {
 			return nil
 		}
@@ -494,7 +497,7 @@ func (a *Agent) copyAnew(ctx context.Context, j *job, primary regions.ID, u upst
 	return a.startAsStandby(ctx, j, a.mem().get().Rejoin, u)
 }
 
-// swap puts the fresh folder in the place of the data folder; recoverSwap ends one that was cut off.
+// swap replaces the data folder with the fresh one. recoverSwap handles an interrupted swap.
 func (a *Agent) swap(data, fresh, old string) error {
 	if err := os.RemoveAll(old); err != nil {
 		return err
@@ -522,7 +525,7 @@ func (a *Agent) swap(data, fresh, old string) error {
 	return nil
 }
 
-// recoverSwap brings a data folder to its place whose swap a crash has cut off.
+// recoverSwap puts a data folder in place after a crash interrupted swap.
 func (a *Agent) recoverSwap() {
 	data, fresh := a.cfg.Data, a.cfg.Data+".new"
 	if _, err := os.Stat(data); err == nil {
@@ -538,10 +541,11 @@ func (a *Agent) recoverSwap() {
 	}
 }
 
-// noRoom is the room below which a disk counts as full: two files of PostgreSQL's log, in bytes.
+// noRoom is the number of free bytes below which a disk counts as full: two WAL segments of the usual 16 MB.
 const noRoom = 32 << 20
 
-// NoRoom says that the disk of a folder is full, and what to do; "" where it is not, or where that cannot be told.
+// NoRoom returns a message with advice if a folder's disk is full. It returns "" if the disk is not full, or if that is
+// unknown.
 func NoRoom(dir string) string {
 	free := FreeBytes(dir)
 	if free < 0 || free >= noRoom {
@@ -551,7 +555,7 @@ func NoRoom(dir string) string {
 		"from pg_wal; then it goes on by itself", dir, free>>20)
 }
 
-// FreeBytes is the room that the disk of a folder has, -1 where it cannot be told.
+// FreeBytes returns the free space on a folder's disk, or -1 if that is unknown.
 func FreeBytes(dir string) int64 {
 	var st syscall.Statfs_t
 	if err := syscall.Statfs(dir, &st); err != nil {

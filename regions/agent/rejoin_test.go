@@ -43,7 +43,8 @@ func keyed(key, path string, items ...replication.Item) replication.Write {
 	}
 }
 
-// diverge makes b the primary of epoch 2 while a, that has not heard of it, commits more. It returns the promotion.
+// diverge makes b the primary of epoch 2. Meanwhile a, which has not heard of that, commits more. It returns the
+// promotion.
 func diverge(w *world, more func(*postgres.Store)) regions.Promotion {
 	w.t.Helper()
 	a, b := w.ids[0], w.ids[1]
@@ -79,7 +80,7 @@ func (w *world) lostAt(id regions.ID) (h LostHeader, txs []LostTransaction) {
 	return h, txs
 }
 
-// What only the old primary had is in a file before it is rewound, and nothing else is.
+// Before the old primary is rewound, a file gets exactly the writes that only it has.
 func TestLostWritesAreSaved(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, 2)
@@ -99,7 +100,7 @@ func TestLostWritesAreSaved(t *testing.T) {
 				t.Fatal(i, err)
 			}
 		}
-		w.exec(a, "INSERT INTO public.t VALUES (1)") // not of ours
+		w.exec(a, "INSERT INTO public.t VALUES (1)") // not a Shortline table
 	})
 	_, err := w.all[a].Follow(deadline(t), w.order(2, 1), b, p.Fork)
 	check(t, err)

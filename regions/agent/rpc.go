@@ -27,7 +27,7 @@ var kinds = []struct {
 // SlowestAnswer bounds the time that any command takes to be answered.
 const SlowestAnswer = 10 * time.Minute
 
-// Requests, one type a command, so that a field of another is refused.
+// Each command has its own request type, so that a field of another command is refused.
 type (
 	ask       struct{}
 	orderOnly struct {
@@ -142,15 +142,17 @@ func handle[In, Out any](
 	}))
 }
 
-// Client commands a database through its agent; it implements regions.Database, regions.Introducer, regions.Rebuilder and regions.Configurer. What the agent refused wraps regions.ErrOldOrder,
-// ErrWrongRole or ErrRejoining where it is one of these, or a *peer.Refusal; with any other error the command may have been
-// carried out. Contexts must have deadlines.
+// Client commands a database through its agent. It implements regions.Database, regions.Introducer, regions.Rebuilder
+// and regions.Configurer.
+//
+// A refusal by the agent wraps a *peer.Refusal. It also wraps regions.ErrOldOrder, ErrWrongRole or ErrRejoining if one
+// of them applies. After any other error the command may have been carried out. Contexts must have deadlines.
 type Client struct {
 	addr string
 	peer *peer.Client
 }
 
-// NewClient makes a Client of the agent at an address, host:port.
+// NewClient makes a Client for the agent at host:port.
 func NewClient(addr string, c *peer.Client) *Client { return &Client{addr: addr, peer: c} }
 
 func (c *Client) call(ctx context.Context, name string, in, out any) error {
@@ -172,7 +174,7 @@ func (c *Client) call(ctx context.Context, name string, in, out any) error {
 	return err
 }
 
-// refused has the words of the agent and is the sentinel.
+// refused is an error that has the agent's message and matches a sentinel error.
 type refused struct {
 	why *peer.Refusal
 	is  error

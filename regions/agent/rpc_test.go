@@ -12,7 +12,7 @@ import (
 	"github.com/shortline/shortline/regions"
 )
 
-// An agent that is gone is told from one that is slow: the first is a reason to give its region up sooner.
+// The client distinguishes an agent that is gone from a slow one. A gone agent leads to an earlier failover.
 func TestGoneOrSlow(t *testing.T) {
 	t.Parallel()
 	client, err := peer.NewClient(peer.Keys{strings.Repeat("k", 32)}, nil)

@@ -22,8 +22,8 @@ const (
 	maxBackoff = 10 * time.Second
 )
 
-// Run looks after the server until ctx ends; then it stops the server cleanly, and returns nil. Any other end is an error, and
-// leaves the server as it is.
+// Run runs the server until ctx ends. It then stops the server cleanly and returns nil. Any other end is an error. An
+// error during startup leaves the server as it is.
 func (a *Agent) Run(ctx context.Context) error {
 	unlock, err := a.prepare(ctx)
 	if err != nil {
@@ -47,7 +47,7 @@ func (a *Agent) Run(ctx context.Context) error {
 	g.Go(func() error { return a.tail(gctx) })
 	g.Go(func() error { return a.doubt(gctx) })
 	err = g.Wait()
-	if lockErr := a.lock(context.WithoutCancel(ctx)); lockErr != nil { // for good: no command comes after the end
+	if lockErr := a.lock(context.WithoutCancel(ctx)); lockErr != nil { // held forever, so no command follows
 		return lockErr
 	}
 	a.letGo()
@@ -59,7 +59,7 @@ func (a *Agent) Run(ctx context.Context) error {
 	return errors.Join(err, stopErr)
 }
 
-// prepare makes the folders, takes the lock that keeps a second agent away, and reads what is remembered.
+// prepare creates the folders, locks out a second agent, and reads the saved state.
 func (a *Agent) prepare(ctx context.Context) (unlock func(), err error) {
 	if err := os.MkdirAll(a.cfg.Dir, 0o755); err != nil {
 		return nil, err
@@ -106,7 +106,7 @@ func (a *Agent) lockFolder() (unlock func(), err error) {
 	return func() { _ = lock.Close() }, nil
 }
 
-// fillData does with an empty data folder what Config.Init says, and learns what is in another.
+// fillData handles an empty data folder as Config.Init says. It inspects a folder that is not empty.
 func (a *Agent) fillData(ctx context.Context) error {
 	a.recoverSwap()
 	entries, err := os.ReadDir(a.cfg.Data)
@@ -118,7 +118,7 @@ func (a *Agent) fillData(ctx context.Context) error {
 		if m.Rejoin != nil {
 			return nil
 		}
-		var other *neighbour // nil: nobody has a database, as far as can be seen
+		var other *neighbour // nil: no reachable peer has a database
 		if a.cfg.Init.Primary || a.cfg.Init.From != "" {
 			other = a.seek(ctx)
 		}
@@ -143,7 +143,7 @@ func (a *Agent) fillData(ctx context.Context) error {
 		return err
 	}
 	if err != nil {
-		return nil // a rejoin mends it
+		return nil // the rejoin repairs it
 	}
 	if m.System != "" && m.System != c.system && m.System != a.ownAncestor().System {
 		return fmt.Errorf("the data folder %s belongs to the database system %s, and the agent's memory to %s: "+
@@ -155,7 +155,7 @@ func (a *Agent) fillData(ctx context.Context) error {
 	return a.mem().update(func(r *remembered) { r.System = c.system })
 }
 
-// copyFirst has the empty data folder become a copy of the primary's, whoever that is by then; peer is a guess.
+// copyFirst schedules a copy of the primary into the empty data folder. peer is only a guess at the primary.
 func (a *Agent) copyFirst(peer regions.ID) error {
 	a.cfg.Log.Info("the data folder is empty and becomes a copy", "peer", peer)
 	return a.mem().update(func(r *remembered) {
@@ -164,7 +164,7 @@ func (a *Agent) copyFirst(peer regions.ID) error {
 	})
 }
 
-// learn takes over a server that no agent has looked after yet.
+// learn adopts a server that no agent has run before.
 func (a *Agent) learn(system string) error {
 	auto, err := os.ReadFile(filepath.Join(a.cfg.Data, autoConf))
 	if err != nil && !os.IsNotExist(err) {
@@ -189,7 +189,7 @@ func (a *Agent) learn(system string) error {
 	})
 }
 
-// resume takes up what was going on, before commands are taken.
+// resume continues interrupted work, before commands are accepted.
 func (a *Agent) resume(ctx context.Context) error {
 	m := a.mem().get()
 	p := a.server.Load()
@@ -197,12 +197,12 @@ func (a *Agent) resume(ctx context.Context) error {
 	case m.Rejoin != nil:
 		return a.beginRejoin(*m.Rejoin)
 	case p.running() && p.safe:
-		return a.stop(ctx, a.cfg.StopTimeout) // left over; the keeper starts it as it should be
+		return a.stop(ctx, a.cfg.StopTimeout) // a leftover; keep restarts it normally
 	}
 	return nil
 }
 
-// keep starts the server again whenever it has ended, and confirms a primary that is alone.
+// keep restarts the server whenever it exits, and confirms a primary that is alone.
 func (a *Agent) keep(ctx context.Context) error {
 	tick := time.NewTicker(keepEvery)
 	defer tick.Stop()
@@ -232,7 +232,7 @@ func (a *Agent) keep(ctx context.Context) error {
 	}
 }
 
-// revive starts a server that does not run, and restarts one that is to be. The caller holds busy.
+// revive starts a stopped server, and restarts one that is due for a restart. The caller holds busy.
 func (a *Agent) revive(ctx context.Context) {
 	p := a.server.Load()
 	if p.running() && p == a.outdated.Load() {
@@ -241,7 +241,7 @@ func (a *Agent) revive(ctx context.Context) {
 			a.trouble.set(err)
 			return
 		}
-		a.restartAt = time.Now() // it has not ended by itself
+		a.restartAt = time.Now() // this was not a crash
 	}
 	if p.running() {
 		if a.backoff > minBackoff && time.Since(p.began) > time.Minute {
@@ -262,7 +262,7 @@ func (a *Agent) revive(ctx context.Context) {
 	}
 	a.restartAt = time.Time{}
 	if len(descendants(0, a.cfg.Data)) > 0 && p != nil {
-		_ = a.kill(p) // what a killed server has left; a new one cannot start beside it
+		_ = a.kill(p) // a killed server's leftovers would block the new one
 	}
 	if err := a.startFenced(); err != nil {
 		a.cfg.Log.Error("server does not start", "err", err)
@@ -285,7 +285,7 @@ func (a *Agent) startFenced() error {
 	return a.start(false)
 }
 
-// confirmAlone lets a primary that was started take writes where there is nobody else to say so. The caller holds busy.
+// confirmAlone lets a restarted primary take writes if there is no control plane to confirm it. The caller holds busy.
 func (a *Agent) confirmAlone(ctx context.Context) {
 	m := a.mem().get()
 	if !a.cfg.Alone || m.Confirmed || !a.server.Load().running() || a.isStandby() {
@@ -303,7 +303,7 @@ func (a *Agent) confirmAlone(ctx context.Context) {
 	a.cfg.Log.Info("primary confirmed", "epoch", s.Epoch, "err", err)
 }
 
-// sweep looks after the peers' slots, now and then. The caller holds busy.
+// sweep maintains the peers' slots periodically. The caller holds busy.
 func (a *Agent) sweep(ctx context.Context) {
 	if time.Since(a.sweptAt) < sweepEvery || !a.server.Load().running() ||
 		len(a.cfg.Peers) == 0 && len(a.mem().get().Slots) == 0 {
@@ -320,10 +320,10 @@ func (a *Agent) sweep(ctx context.Context) {
 	}
 }
 
-// tailMax is how long the server's log may become before it begins anew.
+// tailMax is the size at which the server's log is truncated.
 const tailMax = 32 << 20
 
-// tail hands the lines of the server's log on, those of a server that was adopted too, and keeps the file small.
+// tail forwards the lines of the server's log, also for an adopted server, and keeps the file small.
 func (a *Agent) tail(ctx context.Context) error {
 	offset := a.logSize()
 	lines := &lineWriter{line: a.cfg.Output}
@@ -354,7 +354,7 @@ func (a *Agent) tailOnce(offset int64, lines *lineWriter) int64 {
 			break
 		}
 	}
-	if offset > tailMax && f.Truncate(0) == nil { // the server appends: it goes on at the beginning
+	if offset > tailMax && f.Truncate(0) == nil { // the server appends, so it continues at offset 0
 		return 0
 	}
 	return offset

@@ -44,7 +44,8 @@ func (w *world) writable(id regions.ID, i int) bool {
 		"shortline_writer", "SET statement_timeout = 2000; INSERT INTO public.t VALUES ("+strconv.Itoa(i)+")") == nil
 }
 
-// A primary that is started again takes no writes, and acknowledges none that ask for it, until it is confirmed.
+// A restarted primary takes no writes until it is confirmed. It does not acknowledge explicit read-write transactions
+// either.
 func TestStartedPrimaryIsFenced(t *testing.T) {
 	t.Parallel()
 	w, id := alone(t)
@@ -60,7 +61,7 @@ func TestStartedPrimaryIsFenced(t *testing.T) {
 	if w.writable(id, 2) {
 		t.Fatal("it takes writes")
 	}
-	// A session that does not ask the default gets no acknowledgement.
+	// A session that overrides the read-only default gets no acknowledgement.
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
 	if conn, err := dial(ctx, (&Agent{cfg: w.cfg[id]}).localDSN("shortline_writer", "shortline")); err == nil {
@@ -83,7 +84,7 @@ func TestStartedPrimaryIsFenced(t *testing.T) {
 		t.Errorf("confirmed: %+v", s)
 	}
 
-	// So it is after a crash of the server alone, also where a process of it cannot notice that and lingers on.
+	// The same holds after a crash of only the server, even if one of its processes cannot notice and lingers.
 	for _, pid := range descendants(s.PID, w.cfg[id].Data) {
 		check(t, syscall.Kill(pid, syscall.SIGSTOP))
 		break
@@ -133,7 +134,8 @@ func TestFrozenServer(t *testing.T) {
 	p := diverge(w, func(*postgres.Store) {})
 	pid := w.await(a, "primary", isPrimary).PID
 	for _, id := range append(descendants(pid, w.cfg[a].Dir+"/data"), pid) {
-		if err := syscall.Kill(id, syscall.SIGSTOP); !errors.Is(err, syscall.ESRCH) || id == pid { // a worker may have ended by itself
+		// A worker may have exited by itself.
+		if err := syscall.Kill(id, syscall.SIGSTOP); !errors.Is(err, syscall.ESRCH) || id == pid {
 			check(t, err)
 		}
 	}
@@ -152,7 +154,7 @@ func TestFrozenServer(t *testing.T) {
 	w.await(a, "streaming from b", func(s regions.DatabaseStatus) bool { return streams(s) && s.Upstream == b })
 }
 
-// A server whose first process is frozen answers the connections that it has and takes none: that is down too.
+// A server whose main process is frozen answers on old connections but accepts no new ones. It counts as down too.
 func TestTakesNoConnections(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, 1)
@@ -167,7 +169,7 @@ func TestTakesNoConnections(t *testing.T) {
 	}
 }
 
-// A server whose connections are all taken lives: what is wrong with it is not mended by a failover.
+// A server with no free connection counts as alive, because a failover would not help.
 func TestEveryConnectionTaken(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, 1)
@@ -240,8 +242,8 @@ func TestAnotherSystemIsNotFollowed(t *testing.T) {
 	}
 }
 
-// agentProcess runs the agent of a world in a process of its own. At the step of a rejoin that SHORTLINE_TEST_STEP names it waits, once, as
-// secondFault says.
+// agentProcess runs a world's agent in its own process. It pauses once, at the rejoin step that SHORTLINE_TEST_STEP
+// names. See secondFault.
 func agentProcess(what string) int {
 	f := strings.Fields(what)
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
@@ -278,7 +280,7 @@ func agentProcess(what string) int {
 	return 0
 }
 
-// An agent that is killed leaves its server running, and the next one takes it over; a bound server ends with its agent.
+// A killed agent leaves its server running, and the next agent adopts it. A bound server ends with its agent.
 func TestKilledAgent(t *testing.T) {
 	t.Parallel()
 	for _, bound := range []bool{false, true} {

@@ -21,8 +21,9 @@ import (
 	"github.com/shortline/shortline/replication/postgres"
 )
 
-// secondFault is an old primary on its way back, whose agent is a process of its own and reaches the new primary through a proxy. At
-// one step of the rejoin the agent writes the file "reached" and waits for the file "on"; so does a program of PostgreSQL's that is the step, midway.
+// secondFault is an old primary that rejoins. Its agent runs in its own process, and reaches the new primary through a
+// proxy. At one step of the rejoin, the agent writes the file "reached" and waits for the file "on". If the step is a
+// PostgreSQL program, the program does that midway.
 type secondFault struct {
 	*world
 	a, b regions.ID
@@ -31,7 +32,8 @@ type secondFault struct {
 	cmd  *exec.Cmd // the agent of a
 }
 
-// faults are what may befall a rejoin. needServer is of those that need the old primary's server to run at that step.
+// faults are the failures to inject into a rejoin. needServer marks those that need the old primary's server to be
+// running at that step.
 var faults = map[string]struct {
 	do         func(*secondFault)
 	needServer bool
@@ -48,12 +50,13 @@ var faults = map[string]struct {
 	"the link is silent": {func(s *secondFault) {
 		s.link.Blackhole()
 		s.goOn()
-		time.Sleep(5 * time.Second) // longer than a sender of the log waits for its receiver
+		time.Sleep(5 * time.Second) // longer than a WAL sender waits for its receiver
 		s.link.Heal()
 	}, false},
 }
 
-// rejoinSteps are the steps at which the faults come, by the way of the rejoin, and whether the old primary's server runs there.
+// rejoinSteps lists the steps at which faults are injected, for each kind of rejoin. The value says whether the old
+// primary's server is running then.
 var rejoinSteps = map[string]map[string]bool{
 	"rewind": {"examine": true, "export": true, "exported": true, "stop": true, "rewind": false, "pg_rewind": false,
 		"rewound": false, "start": false, "started": true, "ready": true},
@@ -61,8 +64,8 @@ var rejoinSteps = map[string]map[string]bool{
 		"swapped": false, "start": false, "started": true},
 }
 
-// A rejoin during which something else fails ends by itself in a standby that streams. What only the old primary had is in one file, and at no
-// time does its server take a write.
+// A rejoin survives a second failure, and ends in a streaming standby without help. One file has the writes that only
+// the old primary had. Its server never takes a write.
 func TestSecondFault(t *testing.T) {
 	t.Parallel()
 	short := []string{
@@ -112,7 +115,7 @@ func newSecondFault(t *testing.T, anew bool, step string) *secondFault {
 	check(t, err)
 	t.Cleanup(func() { check(t, s.link.Close()) })
 
-	// The old primary's server runs when the rejoin begins, as another agent has left it.
+	// An earlier agent has left the old primary's server running when the rejoin begins.
 	w.stop(s.a)
 	s.run()
 	t.Cleanup(func() { s.goOn(); s.end(syscall.SIGTERM) })
@@ -124,12 +127,13 @@ func newSecondFault(t *testing.T, anew bool, step string) *secondFault {
 		r.Order, r.Role, r.Rejoin = w.order(2, 1), regions.RoleStandby,
 			&rejoin{Primary: s.b, Epoch: 2, Fork: p.Fork, Copy: anew}
 	}))
-	check(t, os.Chmod(w.dir, 0o777)) // a program as the step runs as the server's user
+	check(t, os.Chmod(w.dir, 0o777)) // PostgreSQL's programs run as the server's user
 	reached := s.path("reached")
 	s.env = []string{"SHORTLINE_TEST_STEP=" + step}
 	if strings.HasPrefix(step, "pg_") {
 		s.env = []string{"SHORTLINE_TEST_BIN=" + wrapped(t, step, fmt.Sprintf(`[ -e %[1]s ] ||
-( sleep 0.1; kill -STOP $$; touch %[1]s; until [ -e %[2]s ] || [ ! -d %[3]s ]; do sleep 0.05; done; kill -CONT $$ ) >/dev/null 2>&1 &
+( sleep 0.1; kill -STOP $$; touch %[1]s;
+	until [ -e %[2]s ] || [ ! -d %[3]s ]; do sleep 0.05; done; kill -CONT $$ ) >/dev/null 2>&1 &
 exec $REAL "$@"`, reached, s.path("on"), w.dir))}
 	}
 	s.run()
@@ -155,7 +159,7 @@ func (s *secondFault) run() {
 	check(s.t, s.cmd.Start())
 }
 
-// end ends it.
+// end stops the agent with a signal.
 func (s *secondFault) end(how syscall.Signal) {
 	check(s.t, s.cmd.Process.Signal(how))
 	_ = s.cmd.Wait()
@@ -178,7 +182,7 @@ func (s *secondFault) killServer(id regions.ID) {
 	})
 }
 
-// value is what a region's server says, or "".
+// value returns the result of a query at a region's server, or "".
 func (s *secondFault) value(id regions.ID, sql string) (text string) {
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
 	defer cancel()
@@ -191,7 +195,7 @@ func (s *secondFault) value(id regions.ID, sql string) (text string) {
 	return text
 }
 
-// watch writes to the old primary all the time, past what asks for it; none may be acknowledged.
+// watch keeps writing to the old primary, overriding the read-only default. No write may be acknowledged.
 func (s *secondFault) watch() {
 	ctx, cancel := context.WithCancel(context.Background())
 	var writes sync.WaitGroup
@@ -212,10 +216,10 @@ func (s *secondFault) watch() {
 	s.t.Cleanup(func() { cancel(); writes.Wait() })
 }
 
-// settle waits until the old primary streams, and holds what both have against each other and against what was saved.
+// settle waits until the old primary streams. It then compares both servers with each other and with the saved writes.
 func (s *secondFault) settle() {
 	s.t.Helper()
-	end := time.Now().Add(2 * time.Minute) // a base backup begins again after pauses
+	end := time.Now().Add(2 * time.Minute) // a base backup is retried with backoff
 	for s.value(s.a,
 		"SELECT pg_is_in_recovery() AND EXISTS (SELECT FROM pg_stat_wal_receiver WHERE status = 'streaming')") !=
 		"true" {
@@ -228,7 +232,7 @@ func (s *secondFault) settle() {
 		m, err := openMemory(filepath.Join(s.cfg[s.a].Dir, "agent.json"), s.a)
 		return err == nil && m.get().Rejoin == nil && m.get().Upstream == s.b
 	})
-	eventually(s.t, "the new primary takes writes", func() bool { // if it was killed, a controller confirms it so
+	eventually(s.t, "the new primary takes writes", func() bool { // if it was killed, confirm it like a controller
 		_, _ = s.all[s.b].ReadOnly(deadline(s.t), s.order(2, 1), false)
 		return s.tryAs(s.b, "shortline_writer", "INSERT INTO public.t VALUES (20000)") == nil
 	})

@@ -12,13 +12,14 @@ import (
 	"github.com/shortline/shortline/regions"
 )
 
-// What an empty data folder becomes the flags of the first day do not know: the primary may have moved since, and the region may have lost its disk.
-// So the other regions' servers are asked first, and a new database is made only where nobody has one.
+// The flags from the first installation cannot decide what an empty data folder becomes. The primary may have moved
+// since, and the region may have lost its disk. So the agent asks the other regions' servers first. It creates a new
+// database only if nobody has one.
 
-// seekTime bounds a round of questions to the peers. A machine that is not there yet does not answer at all.
+// seekTime bounds a round of queries to the peers. A machine that does not exist yet never answers.
 const seekTime = 3 * time.Second
 
-// neighbour is a peer's server that is there; known says that it has told what it is, err why it has not.
+// neighbour is a reachable peer's server. known means that it has described itself. Otherwise err says why not.
 type neighbour struct {
 	id    regions.ID
 	known bool
@@ -26,8 +27,8 @@ type neighbour struct {
 	upstream
 }
 
-// seek asks all peers at once what they are, and returns the one that counts: the primary of the greatest epoch, else a standby, else one that
-// answers and does not say; nil where nobody is there.
+// seek queries all peers in parallel and returns the best one. That is the primary with the greatest epoch, or else a
+// standby, or else a server that answers without describing itself. It returns nil if none answers.
 func (a *Agent) seek(ctx context.Context) *neighbour {
 	ctx, cancel := context.WithTimeout(ctx, seekTime)
 	defer cancel()
@@ -65,7 +66,7 @@ func compareBool(a, b bool) int {
 	return -1
 }
 
-// visit asks one peer; nil says that no server of ours is there.
+// visit queries one peer. It returns nil if no server of ours is there.
 func (a *Agent) visit(ctx context.Context, id regions.ID) *neighbour {
 	conn, err := a.call(ctx, id)
 	if err != nil {
@@ -86,7 +87,7 @@ func (a *Agent) visit(ctx context.Context, id regions.ID) *neighbour {
 var errNoPrimary = errors.New(
 	"no other region's server that answers is a primary: this one is copied once there is one")
 
-// firstCopy finds out from whom an empty folder is filled. A server that runs here meanwhile was made by mistake.
+// firstCopy finds the source for an empty folder. A server that runs here meanwhile was created by mistake.
 func (a *Agent) firstCopy(ctx context.Context) error {
 	if !a.isStandby() {
 		if err := a.stop(ctx, a.cfg.StopTimeout); err != nil {
@@ -103,11 +104,12 @@ func (a *Agent) firstCopy(ctx context.Context) error {
 	return a.note(func(r *rejoin) { r.Primary = n.id })
 }
 
-// doubtEvery is how often a server that made its database itself looks whether another region had one.
+// doubtEvery is how often an agent that created its database checks whether another region already had one.
 const doubtEvery = 2 * time.Second
 
-// doubt looks after a database that was made here, as all others were down: once another region's server shares it, it is the deployment's. Where one
-// has an older history instead, this one was made by mistake; its folder is kept aside, and a copy takes its place.
+// doubt watches a database that was created here while all other servers were down. It becomes the deployment's
+// database once another region's server shares it. If another server has an older history instead, this one was a
+// mistake. Its folder is then kept aside and replaced with a copy.
 func (a *Agent) doubt(ctx context.Context) error {
 	for a.mem().get().Made && len(a.cfg.Peers) > 0 {
 		select {
@@ -129,7 +131,7 @@ func (a *Agent) doubt(ctx context.Context) error {
 	return nil
 }
 
-// yield gives a database up that was made by mistake, if the other one is older.
+// yield gives up a database that was created by mistake, if the other one is older.
 func (a *Agent) yield(ctx context.Context, n *neighbour) error {
 	if err := a.lock(ctx); err != nil {
 		return err
@@ -162,7 +164,7 @@ func (a *Agent) yield(ctx context.Context, n *neighbour) error {
 	return a.beginRejoin(rejoin{Primary: n.id, Copy: true, Saved: true, Exported: a.cfg.Data + keptAside})
 }
 
-// older tells whether a history has come further than another, or began before it.
+// older tells whether a history has a greater epoch than another, or the same epoch and an earlier start.
 func older(epoch uint64, l lineage, than uint64, other lineage) bool {
 	if epoch != than || len(l) == 0 || len(other) == 0 {
 		return epoch > than
@@ -172,7 +174,7 @@ func older(epoch uint64, l lineage, than uint64, other lineage) bool {
 	return ok && otherOK && at.Before(otherAt)
 }
 
-// began is when the first epoch of a history did.
+// began returns when a history's first epoch began.
 func (l lineage) began() (at time.Time, ok bool) {
 	text := l[slices.Min(epochsOf(l))].At
 	for _, form := range []string{"2006-01-02 15:04:05.999999-07", "2006-01-02 15:04:05.999999-07:00"} {

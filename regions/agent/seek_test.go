@@ -7,7 +7,7 @@ import (
 	"github.com/shortline/shortline/regions"
 )
 
-// A region that has lost its disk becomes a copy of whoever is primary by then, whatever the flags of its first day say.
+// A region that has lost its disk copies the current primary, whatever its original flags say.
 func TestEmptyRegion(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, 3)
@@ -26,19 +26,19 @@ func TestEmptyRegion(t *testing.T) {
 	check(t, err)
 	check(t, w.tryAs(b, "shortline_writer", "INSERT INTO public.t VALUES (1)"))
 
-	lose(c) // which is to be a copy of a
+	lose(c) // its flags say to copy a
 	w.start(c)
 	w.await(c, "streaming from b", ofB)
-	w.start(a) // which is to be a new database
+	w.start(a) // its flags say to create a database
 	w.await(a, "streaming from b", ofB)
 
-	// Its folder alone.
+	// Only the data folder is lost.
 	w.stop(a)
 	check(t, os.RemoveAll(w.cfg[a].Dir+"/data"))
 	w.start(a)
 	w.await(a, "streaming from b", ofB)
 
-	// Nobody is there to ask, for a while.
+	// No peer answers for a while.
 	w.stop(b)
 	w.stop(c)
 	lose(a)
@@ -53,8 +53,8 @@ func TestEmptyRegion(t *testing.T) {
 	})
 }
 
-// An agent starts again when the region that it was copied from has been removed, and the file with the first SQL as well. Its server keeps no log for
-// that region any more.
+// An agent still starts after its source region and its initial SQL file were removed. Its server no longer keeps WAL
+// for that region.
 func TestRemovedRegion(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, 3)

@@ -19,14 +19,15 @@ const (
 	ownConf       = "shortline.conf" // our settings; postgresql.conf includes it
 	autoConf      = "postgresql.auto.conf"
 	standbySignal = "standby.signal"
-	nobody        = "shortline_nobody" // a standby that does not exist: whoever waits for it waits for ever
+	nobody        = "shortline_nobody" // a standby that does not exist, so commits wait for it forever
 	conninfo      = "primary_conninfo"
 	slotName      = "primary_slot_name"
 	syncNames     = "synchronous_standby_names"
 	readOnly      = "default_transaction_read_only"
 )
 
-// access lets whoever may enter the socket's folder in as anybody, and everybody else with a password, but never as the superuser.
+// access is the pg_hba.conf. Anybody who may enter the socket's folder can log in with any role. Everybody else needs a
+// password, and can never be the superuser.
 const access = `# type  database         user      address  method
 local   all              all                trust
 local   replication      all                trust
@@ -35,7 +36,8 @@ host    replication      all       all      scram-sha-256
 host    all              all       all      scram-sha-256
 `
 
-// writeSettings brings the files in the data folder in line with the configuration and the role. The server must be down.
+// writeSettings brings the files in the data folder in line with the configuration and the role. The server must be
+// down.
 func (a *Agent) writeSettings(safe bool) error {
 	if err := a.writeData(ownConf, launch.Settings(a.cfg.Settings)); err != nil {
 		return err
@@ -80,7 +82,8 @@ func (a *Agent) writeData(name, text string) error {
 	return a.tools.Own(path)
 }
 
-// forgetTarget lets a standby follow without end. A copy of a server that was restored to a moment would stop there, too, and be promoted.
+// forgetTarget removes a standby's recovery target. A copy of a server that was restored to a point in time would also
+// stop there, and be promoted.
 func (a *Agent) forgetTarget() error {
 	old, err := os.ReadFile(filepath.Join(a.cfg.Data, autoConf))
 	if os.IsNotExist(err) || err == nil && (!a.isStandby() || !strings.Contains(string(old), "recovery_target")) {
@@ -98,7 +101,7 @@ func (a *Agent) forgetTarget() error {
 	return a.writeData(autoConf, left)
 }
 
-// editAuto sets settings where ALTER SYSTEM keeps them; the others stay.
+// editAuto changes settings in ALTER SYSTEM's file, and keeps the others.
 func (a *Agent) editAuto(change map[string]string) error {
 	old, err := os.ReadFile(filepath.Join(a.cfg.Data, autoConf))
 	if err != nil && !os.IsNotExist(err) {
@@ -111,7 +114,7 @@ func editedAuto(old string, change map[string]string) string {
 	return withoutSettings(old, change) + launch.Lines(change)
 }
 
-// withoutSettings leaves out those that change names.
+// withoutSettings removes the settings that change names.
 func withoutSettings(old string, change map[string]string) string {
 	var b strings.Builder
 	for line := range strings.Lines(old) {
@@ -123,7 +126,7 @@ func withoutSettings(old string, change map[string]string) string {
 	return b.String()
 }
 
-// conninfo is how the server, or one of the programs, reaches a peer's.
+// conninfo is the connection string with which the server, or one of its tools, reaches a peer's server.
 func (a *Agent) conninfo(peer regions.ID) string {
 	host, port, _ := splitAddr(a.cfg.Peers[peer])
 	return fmt.Sprintf("host=%s port=%s user=%s passfile=%s dbname=%s application_name=%s sslmode=%s connect_timeout=2",
@@ -131,13 +134,14 @@ func (a *Agent) conninfo(peer regions.ID) string {
 		a.cfg.Region, a.cfg.SSLMode)
 }
 
-// source is conninfo for a program that copies from a peer. A peer's machine that is gone says nothing: without these a program that only
-// listens waits for two hours, the system's own limit. The unit is seconds.
+// source is conninfo with keepalives (in seconds), for a program that copies from a peer. A dead machine sends nothing.
+// Without keepalives, a program that only reads would wait for the system's limit of two hours.
 func (a *Agent) source(peer regions.ID) string {
 	return a.conninfo(peer) + " keepalives_idle=10 keepalives_interval=5 keepalives_count=4"
 }
 
-// regionSlot is the name of the slot of a region's server: its own, with underscores for dashes, which slots must not have.
+// regionSlot returns the name of a region's slot. It replaces dashes with underscores, because slot names allow no
+// dashes.
 func regionSlot(id regions.ID) string { return strings.ReplaceAll(string(id), "-", "_") }
 
 // syncSetting is the setting with which any one of the standbys has to confirm a commit.
@@ -152,7 +156,7 @@ func syncSetting(ids []regions.ID) string {
 	return "ANY 1 (" + strings.Join(names, ", ") + ")"
 }
 
-// parseSync is the inverse of syncSetting. ok is false for a setting that was not made by it.
+// parseSync is the inverse of syncSetting. ok is false for a setting of another form.
 func parseSync(text string) (ids []regions.ID, ok bool) {
 	if text == "" {
 		return nil, true
@@ -167,7 +171,7 @@ func parseSync(text string) (ids []regions.ID, ok bool) {
 	return ids, true
 }
 
-// sockets is the folder of the server's socket: in Dir, or elsewhere where that path is too long for a socket.
+// sockets returns the folder of the server's socket. It is in Dir, unless that path is too long for a socket.
 func (a *Agent) sockets() string {
 	dir, err := filepath.Abs(filepath.Join(a.cfg.Dir, "run"))
 	if err == nil && len(dir) <= 85 {

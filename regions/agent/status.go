@@ -15,20 +15,20 @@ import (
 	"github.com/shortline/shortline/regions"
 )
 
-// staleness is how old an answer of Status may be, askWithin how long the server may take to give one. knockEvery is how often it is
-// tried whether it takes connections.
+// staleness is how long Status caches its result. askWithin is the timeout of a status query. knockEvery is how often
+// the agent checks that the server accepts connections.
 const (
 	staleness  = 20 * time.Millisecond
 	askWithin  = time.Second
 	knockEvery = time.Second
 )
 
-// statusCache has the last answer, and lets one ask at a time.
+// statusCache holds the last status, and allows one query at a time.
 type statusCache struct {
 	asking  sync.Mutex
-	over    *session   // guarded by asking: that the last answer came by, or nil
-	knock   chan error // guarded by asking: holds what came of a knock; nil: none is under way
-	knocked time.Time  // guarded by asking: when the server took a connection last
+	over    *session   // guarded by asking: the session of the last query, or nil
+	knock   chan error // guarded by asking: gets the result of a knock; nil: none is running
+	knocked time.Time  // guarded by asking: when the server last accepted a connection
 	mu      sync.Mutex
 	last    regions.DatabaseStatus // guarded by mu
 }
@@ -36,10 +36,13 @@ type statusCache struct {
 // sqlStatus reads everything in one row, in recovery or not.
 const sqlStatus = `SELECT pg_is_in_recovery(),
 	(SELECT system_identifier::text FROM pg_control_system()),
-	((CASE WHEN pg_is_in_recovery() THEN greatest(coalesce(pg_last_wal_receive_lsn(), '0/0'), coalesce(pg_last_wal_replay_lsn(), '0/0'))
+	((CASE WHEN pg_is_in_recovery()
+		THEN greatest(coalesce(pg_last_wal_receive_lsn(), '0/0'), coalesce(pg_last_wal_replay_lsn(), '0/0'))
 		ELSE pg_current_wal_flush_lsn() END) - '0/0')::int8,
-	CASE WHEN pg_is_in_recovery() THEN greatest((SELECT timeline_id FROM pg_control_checkpoint()), coalesce((SELECT received_tli FROM pg_stat_wal_receiver), 0),
-			(SELECT coalesce(max(('x' || left(name, 8))::bit(32)::int), 0) FROM pg_ls_waldir() WHERE name LIKE '%.history'))
+	CASE WHEN pg_is_in_recovery() THEN greatest((SELECT timeline_id FROM pg_control_checkpoint()),
+			coalesce((SELECT received_tli FROM pg_stat_wal_receiver), 0),
+			(SELECT coalesce(max(('x' || left(name, 8))::bit(32)::int), 0)
+				FROM pg_ls_waldir() WHERE name LIKE '%.history'))
 		ELSE ('x' || left(pg_walfile_name(pg_current_wal_flush_lsn()), 8))::bit(32)::int END,
 	current_setting('default_transaction_read_only') = 'on',
 	current_setting('synchronous_standby_names'),
@@ -49,8 +52,8 @@ const sqlStatus = `SELECT pg_is_in_recovery(),
 	(SELECT coalesce(json_object_agg(application_name, (flush_lsn - '0/0')::int8), '{}')::text FROM pg_stat_replication
 		WHERE state = 'streaming' AND flush_lsn IS NOT NULL AND application_name = ANY($1))`
 
-// Status implements regions.Database. The answer is at most 20 ms old; a server that does not answer within a second is down
-// or starting, and the error is nil.
+// Status implements regions.Database. The result is at most 20 ms old. A server that does not answer within a second is
+// reported as down or starting, with a nil error.
 func (a *Agent) Status(ctx context.Context) (regions.DatabaseStatus, error) {
 	if a.mem() == nil {
 		return regions.DatabaseStatus{
@@ -83,8 +86,9 @@ func (a *Agent) probeStatus(ctx context.Context) (regions.DatabaseStatus, error)
 	return s, nil
 }
 
-// again returns the session that the last answer came by. A frozen server answers those that it has and takes none, so that is tried every
-// second, with a knock: a session more would cost the server far more than all that it is asked. Nobody waits for it while the old one answers.
+// again returns the session of the last status query. A frozen server answers on old connections but accepts no new
+// ones. So again also knocks every second. A full new session would cost the server far more than all the queries.
+// Nobody waits for the knock while the old session answers.
 func (a *Agent) again(ctx context.Context) (*session, error) {
 	c := &a.cache
 	last := c.over
@@ -129,7 +133,7 @@ func (c *statusCache) letGo() {
 	c.over, c.knock = nil, nil
 }
 
-// freshStatus asks the server now, at the end of a command to it, over the session that has the question prepared.
+// freshStatus queries the server now, at the end of a command. It uses the session that has the query prepared.
 func (a *Agent) freshStatus(ctx context.Context) (regions.DatabaseStatus, error) {
 	a.cache.asking.Lock()
 	defer a.cache.asking.Unlock()
@@ -161,7 +165,7 @@ func (a *Agent) readStatus(ctx context.Context) regions.DatabaseStatus {
 		s.Role, s.Err = regions.RoleDown, cmp.Or(s.Err, "the server does not run")
 		return s
 	}
-	if p.safe { // of a database that is being made, or left over from that; it ends before it takes anybody's word
+	if p.safe { // it belongs to a database being created, or is left over from one; it stops before it serves anybody
 		s.Role, s.Err = regions.RoleStarting, "the database is being prepared"
 		return s
 	}
@@ -192,7 +196,7 @@ func (a *Agent) isStarting() bool {
 	return err != nil || len(lines) < 8 || lines[7] != "ready" && lines[7] != "standby"
 }
 
-// querySelf fills in what the server tells.
+// querySelf fills in what the server reports.
 func (a *Agent) querySelf(ctx context.Context, conn *pgx.Conn, s *regions.DatabaseStatus) error {
 	var standby, attached bool
 	var names, flushed string
@@ -200,7 +204,7 @@ func (a *Agent) querySelf(ctx context.Context, conn *pgx.Conn, s *regions.Databa
 	for id := range a.cfg.Peers {
 		peers = append(peers, string(id))
 	}
-	// Prepared once for a session, which is asked again and again: to plan it takes the server seven times as long as to answer.
+	// The query is prepared once for each session. It runs often, and planning takes seven times as long as executing.
 	err := conn.QueryRow(ctx, sqlStatus, pgx.QueryExecModeCacheStatement, peers).
 		Scan(&standby, &s.System, &s.Position, &s.Timeline, &s.ReadOnly, &names, &attached, &s.Streaming,
 			&s.Paused, &flushed)

@@ -23,7 +23,7 @@ func (a *Agent) fitting() tools {
 	return tools{programs}
 }
 
-// unsynced is the option that spares a program its fsyncs, where the server has none either.
+// unsynced adds the option that turns off a program's fsyncs, if they are off for the server too.
 func (a *Agent) unsynced(args []string) []string {
 	if a.cfg.Settings["fsync"] == "off" {
 		args = append(args, "--no-sync")
@@ -31,8 +31,8 @@ func (a *Agent) unsynced(args []string) []string {
 	return args
 }
 
-// run runs a program to its end and returns what it printed; line gets each line of stderr as it comes (nil: nobody). If ctx
-// ends first, or this process dies, it is killed.
+// run runs a program to its end and returns its output. line, if not nil, gets each line of stderr as it comes. The
+// program is killed if ctx ends or this process dies.
 func (t tools) run(ctx context.Context, cmd *exec.Cmd, line func(string)) (string, error) {
 	var out bytes.Buffer
 	lines := &lineWriter{line: line}
@@ -43,7 +43,7 @@ func (t tools) run(ctx context.Context, cmd *exec.Cmd, line func(string)) (strin
 	return out.String(), nil
 }
 
-// saying adds what a program printed to the error that it ended with.
+// saying adds a program's output to its exit error.
 func saying(err error, said string) error {
 	if said == "" {
 		return err
@@ -51,7 +51,8 @@ func saying(err error, said string) error {
 	return fmt.Errorf("%w: %s", err, said)
 }
 
-// lineWriter hands lines on, ended by \n or by the \r of a progress report, and remembers the last ones that are no progress.
+// lineWriter forwards lines that end in \n, or in the \r of a progress report. It remembers the last lines other than
+// progress reports.
 type lineWriter struct {
 	line func(string)
 	part []byte
@@ -83,10 +84,10 @@ func (w *lineWriter) Write(p []byte) (int, error) {
 	}
 }
 
-// progressLine is how pg_basebackup and pg_rewind tell how far they are: "123/456 kB (26%) …".
+// progressLine matches the progress reports of pg_basebackup and pg_rewind: "123/456 kB (26%) …".
 var progressLine = regexp.MustCompile(`^\s*(\d+)/(\d+) kB \(`)
 
-// folder makes a folder that only that user may enter, or checks that one is.
+// folder creates a folder that only the server's user may enter, or checks and restricts an existing one.
 func (t tools) folder(path string) error {
 	if err := os.MkdirAll(path, 0o700); err != nil {
 		return err

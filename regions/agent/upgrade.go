@@ -130,7 +130,7 @@ func (u *upgrade) admit(ctx context.Context) (err error) {
 
 // build makes the new folder.
 func (u *upgrade) build(ctx context.Context) error {
-	if err := u.discard(); err != nil { // of a run that was killed
+	if err := u.discard(); err != nil { // left by a run that was killed
 		return err
 	}
 	if err := u.next.initdb(ctx, u.next.cfg.Data, u.was.segment, u.was.checksums); err != nil {
@@ -231,8 +231,8 @@ func (u *upgrade) continueHistory(ctx context.Context) error {
 	// Without --force it refuses a folder whose log is still needed. It never moves the position back.
 	first := segmentName(u.was.timeline, max(now.checkpoint, u.was.checkpoint)+regions.LSN(now.segment), now.segment)
 	t := u.next.tools
-	if _, err := t.run(ctx, t.Command("pg_resetwal", "--next-wal-file", first, "-D", u.next.cfg.Data),
-		nil); err != nil {
+	if _, err := t.run(ctx,
+		t.Command("pg_resetwal", "--next-wal-file", first, "-D", u.next.cfg.Data), nil); err != nil {
 		return err
 	}
 	if err := u.carry("pg_wal", func(name string) bool { return strings.HasSuffix(name, ".history") }); err != nil {
@@ -245,7 +245,7 @@ func (u *upgrade) continueHistory(ctx context.Context) error {
 	return u.next.writeData(ancestorFile, string(text)+"\n")
 }
 
-// try starts the new server with the settings of the old, out of everybody's reach, and gives its planner statistics.
+// try starts the new server privately with the old settings, and collects planner statistics.
 func (u *upgrade) try(ctx context.Context) error {
 	a := u.next
 	own, err := os.ReadFile(filepath.Join(a.cfg.Data, ownConf))
@@ -253,7 +253,7 @@ func (u *upgrade) try(ctx context.Context) error {
 		return err
 	}
 	a.cfg.Settings = settingsIn(string(own))
-	a.cfg.Settings["archive_mode"] = "off" // the archive is still that of the old server; the agent sets it again
+	a.cfg.Settings["archive_mode"] = "off" // the archive belongs to the old server; the agent restores the setting
 	if err := a.start(true); err != nil {
 		return err
 	}
