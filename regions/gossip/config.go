@@ -18,42 +18,43 @@ import (
 	"github.com/shortline/shortline/regions"
 )
 
-// Config sets up Gossip. Listen, Cluster, Region and Status are required; for all else zero works.
+// Config sets up Gossip. Listen, Cluster, Region and Status are required. The zero value works for all other fields.
 type Config struct {
 	// Cluster is the name of the deployment; nodes of another one are refused.
 	Cluster string
 	// Listen is the "host:port" to listen on, by UDP and TCP. Port 0 takes a free one.
 	Listen string
-	// Advertise is the "host:port" that other nodes reach it at, where it is not Listen.
+	// Advertise is the "host:port" at which other nodes reach this one, if that differs from Listen.
 	Advertise string
-	// Seeds are "host:port" of nodes to find the others by. They are asked again and again as long as the node runs.
+	// Seeds are the "host:port" addresses of nodes through which the others are found. They are retried for as long as
+	// the node runs.
 	Seeds []string
-	// Keys are secrets of 16 bytes or more: what is sent is encrypted with the first, what was encrypted with any is accepted.
-	// None: nothing is encrypted.
+	// Keys are secrets of 16 bytes or more. The first encrypts outgoing packets, and any is accepted for incoming ones.
+	// Without keys nothing is encrypted.
 	Keys []string
 
 	Region regions.ID
-	// Name tells the node from others; default: the region and the advertised address.
+	// Name identifies the node. The default is the region and the advertised address.
 	Name string
-	// Status tells what this node is like just now. It is asked about once a second and must not block. Name, Region and Spill
-	// are filled in here.
+	// Status returns this node's current status. It is called about once a second and must not block. Gossip fills in
+	// Name, Region and Spill.
 	Status func() regions.NodeStatus
-	// State tells what the control plane agreed on, nil while that is not known. It is asked whenever a view is made and must not
-	// block. nil: there is no control plane.
+	// State returns the control plane's state, or nil while that is unknown. It is called for every new view and must
+	// not block. The field is nil if there is no control plane.
 	State func() *regions.State
 
-	// Rejoin is how often seeds and lost nodes are tried at least; half as long at best, by chance (10 s).
+	// Rejoin is the longest interval between retries of seeds and lost nodes (10 s). Jitter shortens it by up to half.
 	Rejoin time.Duration
-	// Silence is after what time a node that does not tell of itself counts as unfit (30 s).
+	// Silence is how long a node may go without a report before it counts as unfit (30 s).
 	Silence time.Duration
-	// Forget is after what time a dead node is no longer shown (24 h); one that left is gone after a minute.
+	// Forget is how long a dead node is still shown (24 h). A node that left is dropped after a minute.
 	Forget time.Duration
 
 	Log        *slog.Logger
 	Registerer prometheus.Registerer
 
 	transport memberlist.NodeAwareTransport // for tests
-	quick     bool                          // for tests: times of one machine
+	quick     bool                          // for tests: short timeouts for a single machine
 }
 
 // Validate reports every fault of c at once.
@@ -111,15 +112,15 @@ func (c *Config) defaults() {
 	}
 }
 
-// deriveKey makes the key of the packets of one secret: of this use and this deployment alone.
+// deriveKey derives the packet key from a secret. The key is specific to gossip and to this deployment.
 func deriveKey(cluster, secret string) []byte {
 	sum := sha256.Sum256(
 		[]byte("shortline gossip key\x00" + strconv.Itoa(len(cluster)) + "\x00" + cluster + "\x00" + secret))
 	return sum[:]
 }
 
-// memberlistConfig is tuned for round trips of up to a quarter of a second: a death is seen by all in about five seconds.
-// Shorter times bring false alarms under load. See docs/design/routing.md.
+// memberlistConfig is tuned for round trips of up to a quarter of a second: a death is seen by all in about five
+// seconds. Shorter times bring false alarms under load. See docs/design/routing.md.
 func (g *Gossip) memberlistConfig() (*memberlist.Config, error) {
 	c := &g.cfg
 	mc := memberlist.DefaultWANConfig()
@@ -133,8 +134,8 @@ func (g *Gossip) memberlistConfig() (*memberlist.Config, error) {
 	mc.DeadNodeReclaimTime = 10 * time.Second // a node that comes back at another address keeps its name
 	mc.RequireNodeNames = false
 	if c.quick {
-		mc.ProbeInterval, mc.ProbeTimeout, mc.GossipInterval = 200*time.Millisecond, 100*time.Millisecond,
-			20*time.Millisecond
+		mc.ProbeInterval, mc.ProbeTimeout, mc.GossipInterval =
+			200*time.Millisecond, 100*time.Millisecond, 20*time.Millisecond
 		mc.PushPullInterval, mc.DeadNodeReclaimTime = time.Second, time.Second
 	}
 	mc.Delegate, mc.Events, mc.Alive, mc.Merge, mc.Ping, mc.Conflict = g, g, g, g, g, g

@@ -6,16 +6,16 @@ import (
 )
 
 const (
-	// flapLimit is how many deaths in short order make a node one that flaps; below flapCalm it is trusted again.
+	// flapLimit is the count of recent deaths above which a node is flapping. Below flapCalm it is trusted again.
 	flapLimit = 2.5
 	flapCalm  = 1.0
-	// flapHalf is how long it takes until half of them are forgotten.
+	// flapHalf is the half-life of that count.
 	flapHalf = time.Minute
 	flapMost = 8
 )
 
-// damper keeps a node that comes and goes from being used each time it comes: every death counts, and is forgotten bit by
-// bit. After three in short order it takes the node about a minute and a half of living to be trusted again.
+// damper keeps a flapping node out of use. It counts every death, and the count decays. After three quick deaths, the
+// node must stay up for about 90 s to be trusted again.
 type damper struct {
 	count    float64
 	at       time.Time
@@ -31,7 +31,7 @@ func (d *damper) died(now time.Time) {
 	}
 }
 
-// forgive takes one death back that was none.
+// forgive takes back a death that was counted by mistake.
 func (d *damper) forgive() {
 	d.count = max(d.count-1, 0)
 	d.flapping = d.flapping && d.count > flapLimit

@@ -13,9 +13,10 @@ import (
 	"github.com/shortline/shortline/regions"
 )
 
-// The callbacks of memberlist. Those of events hold its lock: nothing here may call memberlist, or block.
+// This file has memberlist's callbacks. Event callbacks run under its lock, so nothing here may call memberlist or
+// block.
 
-// meta goes with every word that a node lives; it is what decides whether the node belongs here.
+// meta is sent with every alive message. It decides whether the node belongs to this deployment.
 type meta struct {
 	Cluster string     `json:"c"`
 	Region  regions.ID `json:"r"`
@@ -25,7 +26,7 @@ type meta struct {
 func (g *Gossip) NodeMeta(limit int) []byte {
 	b, err := json.Marshal(meta{g.cfg.Cluster, g.cfg.Region})
 	if err != nil || len(b) > limit {
-		return nil // cannot be: both are bounded
+		return nil // unreachable: both fields are bounded
 	}
 	return b
 }
@@ -127,7 +128,7 @@ func (g *Gossip) NotifyConflict(existing, other *memberlist.Node) {
 		"addr", existing.Address(), "other", other.Address())
 }
 
-// NotifyMsg is part of memberlist.Delegate: another node's status came by.
+// NotifyMsg is part of memberlist.Delegate. It receives another node's status.
 func (g *Gossip) NotifyMsg(b []byte) {
 	m, err := decodeMessage(b)
 	if err != nil {
@@ -142,10 +143,11 @@ func (g *Gossip) NotifyMsg(b []byte) {
 	}
 }
 
-// mergeLocked takes a status over if it is news.
+// mergeLocked adopts a status if it is newer than the known one.
 func (g *Gossip) mergeLocked(m *message, raw []byte) bool {
 	if m.Name == g.name {
-		if m.newer(g.own) && m.Born <= time.Now().Add(24*time.Hour).UnixNano() { // of a life before this one, when the clock was ahead
+		// A newer status with our name comes from an earlier run, when the clock was ahead.
+		if m.newer(g.own) && m.Born <= time.Now().Add(24*time.Hour).UnixNano() {
 			g.own.Born, g.again = m.Born+1, true
 			poke(g.urge)
 		}
@@ -167,11 +169,11 @@ func (g *Gossip) mergeLocked(m *message, raw []byte) bool {
 		}
 		if restarted := m.Born - k.msg.Born; restarted > int64(100*time.Millisecond) && k.member &&
 			k.msg.Health != regions.Stopping {
-			k.damp.died(now) // it came back before anybody missed it
+			k.damp.died(now) // it restarted before anybody noticed its death
 		}
 	}
 	if m.Health == regions.Stopping && !k.member && !k.left && now.Sub(k.since) < publishEvery*5 {
-		k.left = true // its goodbye was overtaken by the news that it is gone
+		k.left = true // its goodbye arrived after the news that it is gone
 		k.damp.forgive()
 	}
 	k.msg, k.raw, k.heard = m, append([]byte(nil), raw...), now
@@ -184,7 +186,7 @@ func (g *Gossip) GetBroadcasts(overhead, limit int) [][]byte {
 	return g.queue.GetBroadcasts(overhead, limit)
 }
 
-// LocalState is part of memberlist.Delegate: everything known, for a whole exchange.
+// LocalState is part of memberlist.Delegate. It returns all known statuses, for a full state exchange.
 func (g *Gossip) LocalState(bool) []byte {
 	g.mu.Lock()
 	all := make([]json.RawMessage, 0, len(g.nodes))
@@ -196,7 +198,7 @@ func (g *Gossip) LocalState(bool) []byte {
 	g.mu.Unlock()
 	b, err := json.Marshal(all)
 	if err != nil {
-		return nil // cannot be: each was encoded or decoded before
+		return nil // unreachable: each was encoded or decoded before
 	}
 	return b
 }
@@ -220,10 +222,11 @@ func (g *Gossip) MergeRemoteState(b []byte, _ bool) {
 	}
 }
 
-// pongVersion is the first byte of what goes with the answer to a probe.
+// pongVersion is the first byte of a probe response's payload.
 const pongVersion = 1
 
-// AckPayload is part of memberlist.PingDelegate: the answer to a probe carries the time and the coordinate of this node.
+// AckPayload is part of memberlist.PingDelegate: the answer to a probe carries the time and the coordinate of this
+// node.
 func (g *Gossip) AckPayload() []byte {
 	c := g.coords.GetCoordinate()
 	b := make([]byte, 0, 9+8*(3+len(c.Vec)))
@@ -271,10 +274,10 @@ func (g *Gossip) NotifyPingComplete(other *memberlist.Node, rtt time.Duration, b
 	}
 }
 
-// maxSkew is how far clocks may be apart, beside what a round trip leaves open, before it is told.
+// maxSkew is how far two clocks may differ before a warning. The uncertainty of the round trip is added to it.
 const maxSkew = 500 * time.Millisecond
 
-// skewMeter keeps the last few differences of clocks, of which the one that was measured in the shortest round trip is best.
+// skewMeter keeps the last few clock differences. The best is the one with the shortest round trip.
 type skewMeter struct {
 	skew, rtt [5]time.Duration
 	n         int
@@ -302,7 +305,7 @@ func (s *skewMeter) bad() bool {
 	return s.n > 0 && s.skew[i].Abs() > maxSkew+s.rtt[i]/2
 }
 
-// broadcast is one status on its way to others; a newer one of the same node takes its place.
+// broadcast is a status that is queued for other nodes. A newer status of the same node replaces it.
 type broadcast struct {
 	name string
 	raw  []byte

@@ -24,9 +24,9 @@ import (
 
 const (
 	publishEvery = time.Second
-	// refreshEvery is how often a node tells of itself when nothing has changed; longer among many nodes.
+	// refreshEvery is how often a node reports when nothing has changed. The interval grows with many nodes.
 	refreshEvery = 5 * time.Second
-	// settle is how long changes gather before they make a view.
+	// settle is how long changes are collected before a new view is built.
 	settle = 20 * time.Millisecond
 	// forgetLeft is how long a node that left is still shown.
 	forgetLeft = time.Minute
@@ -45,36 +45,36 @@ type Gossip struct {
 
 	view  atomic.Pointer[regions.View]
 	addr  atomic.Pointer[string]
-	wake  chan struct{} // holds one: a view is to be made
-	urge  chan struct{} // holds one: the own status is to be told again
+	wake  chan struct{} // capacity 1: requests a new view
+	urge  chan struct{} // capacity 1: requests a new report of this node's status
 	alive atomic.Int64  // nodes, this one included
 
 	mu      sync.Mutex
 	nodes   map[string]*node // guarded by mu; by name, this one included
-	own     *message         // guarded by mu; as last told
-	again   bool             // guarded by mu: tell it again even if nothing is new
-	changed chan struct{}    // guarded by mu; closed and replaced when the view changes in what matters
+	own     *message         // guarded by mu; the last published status
+	again   bool             // guarded by mu: publish even if nothing has changed
+	changed chan struct{}    // guarded by mu; closed and replaced when a change affects routing
 
-	spill     regions.Spill // of the publisher alone
-	published time.Time     // of the publisher alone
-	stepped   time.Time     // of the publisher alone
+	spill     regions.Spill // only publish uses it
+	published time.Time     // only publish uses it
+	stepped   time.Time     // only publish uses it
 }
 
 // node is what is known of one node.
 type node struct {
-	msg    *message // nil until it told of itself
-	raw    []byte   // of msg
+	msg    *message // nil until its first report
+	raw    []byte   // msg, encoded
 	heard  time.Time
-	member bool // memberlist has it as alive
+	member bool // memberlist considers it alive
 	left   bool // it said that it was leaving
 	since  time.Time
-	addr   string // of its gossip
+	addr   string // its gossip address
 	damp   damper
 	rtt    time.Duration // measured, smoothed
 	skew   skewMeter
 }
 
-// New makes a Gossip. It starts nothing; see Run. Its View is of this node alone until then.
+// New makes a Gossip. It starts nothing; see Run. Until then its View has only this node.
 func New(cfg Config) (*Gossip, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
@@ -85,8 +85,7 @@ func New(cfg Config) (*Gossip, error) {
 		return nil, fmt.Errorf("network coordinates: %w", err)
 	}
 	g := &Gossip{cfg: cfg, name: cfg.Name, log: cfg.Log, coords: coords, born: time.Now(), nodes: map[string]*node{},
-		changed: make(chan struct{}),
-		wake:    make(chan struct{}, 1), urge: make(chan struct{}, 1)}
+		changed: make(chan struct{}), wake: make(chan struct{}, 1), urge: make(chan struct{}, 1)}
 	if g.name == "" {
 		g.name = defaultName(&cfg)
 	}
@@ -116,7 +115,7 @@ func New(cfg Config) (*Gossip, error) {
 	return g, nil
 }
 
-// defaultName is the address at which the node is reached, or random where that is not known before it listens.
+// defaultName builds a name from the node's address. If that is unknown before the node listens, it uses a random name.
 func defaultName(c *Config) string {
 	addr := cmp.Or(c.Advertise, c.Listen)
 	if host, port, err := splitAddr(addr); err != nil || port == 0 || host == "" || strings.Trim(host, "0.:") == "" {
@@ -128,24 +127,24 @@ func defaultName(c *Config) string {
 	return clip(string(c.Region)+"/"+addr, maxName)
 }
 
-// Name is the node's own.
+// Name returns this node's name.
 func (g *Gossip) Name() string { return g.name }
 
-// View is what is known just now. It is never nil and costs nothing to ask for.
+// View returns the current view. It is never nil, and the call costs nothing.
 func (g *Gossip) View() *regions.View { return g.view.Load() }
 
-// Changed returns a channel that is closed once the view has changed, since the call, in what matters for where to send
-// something: who is ready, who takes writes, where.
+// Changed returns a channel that is closed at the next change of the view that affects routing: who is ready, who takes
+// writes, and at which address.
 func (g *Gossip) Changed() <-chan struct{} {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return g.changed
 }
 
-// Refresh makes the node tell of itself, and look at what the control plane agreed on, at once instead of within a second.
+// Refresh makes the node report its status and read the control plane's state now, instead of within a second.
 func (g *Gossip) Refresh() { poke(g.urge) }
 
-// Addr is the address that it listens on, empty before it does.
+// Addr returns the gossip address. It is empty until the node listens.
 func (g *Gossip) Addr() string {
 	if a := g.addr.Load(); a != nil {
 		return *a
@@ -153,8 +152,8 @@ func (g *Gossip) Addr() string {
 	return ""
 }
 
-// SetKeys replaces the keys while it runs, by the rule of Config.Keys. To change a key, give every node the new one in second
-// place, then in first place, then alone. A node that began without keys stays so, and the other way round.
+// SetKeys replaces the keys at run time (see Config.Keys). To rotate a key, give every node the new one in second
+// place, then in first place, then alone. SetKeys cannot turn encryption on or off.
 func (g *Gossip) SetKeys(keys []string) error {
 	if g.keyring == nil || len(keys) == 0 {
 		if g.keyring == nil && len(keys) == 0 {
@@ -176,7 +175,7 @@ func (g *Gossip) SetKeys(keys []string) error {
 	if err := g.keyring.UseKey(deriveKey(g.cfg.Cluster, keys[0])); err != nil {
 		return fmt.Errorf("gossip key 1: %w", err)
 	}
-	for _, k := range slices.Clone(g.keyring.GetKeys()) { // which is the keyring's own, and changes with it
+	for _, k := range slices.Clone(g.keyring.GetKeys()) { // GetKeys returns the slice that RemoveKey changes
 		if !want[string(k)] {
 			if err := g.keyring.RemoveKey(k); err != nil {
 				return fmt.Errorf("remove a gossip key: %w", err)
@@ -211,7 +210,7 @@ func (g *Gossip) Run(ctx context.Context) error {
 	return errors.Join(err, g.leave(ml))
 }
 
-// leave tells the others that this node goes on purpose, so that nobody takes it for a failure.
+// leave tells the others that this node stops on purpose, so that they do not count a failure.
 func (g *Gossip) leave(ml *memberlist.Memberlist) error {
 	status := g.status()
 	status.Health, status.Reason = regions.Stopping, "it was stopped"
@@ -221,7 +220,7 @@ func (g *Gossip) leave(ml *memberlist.Memberlist) error {
 	raw := g.nodes[g.name].raw
 	g.mu.Unlock()
 	if err == nil {
-		for _, n := range ml.Members() { // by name: the queue may be long
+		for _, n := range ml.Members() { // send directly, because the queue may be long
 			if n.Name != g.name {
 				_ = ml.SendBestEffort(n, raw) // they learn by probing otherwise
 			}
@@ -233,7 +232,7 @@ func (g *Gossip) leave(ml *memberlist.Memberlist) error {
 	return ml.Shutdown()
 }
 
-// status asks for this node's own and fills in what is ours.
+// status gets this node's status, and fills in the fields that gossip owns.
 func (g *Gossip) status() regions.NodeStatus {
 	s := g.cfg.Status()
 	s.Name, s.Region = g.name, g.cfg.Region
@@ -242,7 +241,7 @@ func (g *Gossip) status() regions.NodeStatus {
 	return s
 }
 
-// publish tells the others of this node: at once what matters, the rest every few seconds.
+// publish reports this node's status to the others. Important changes go out at once, the rest every few seconds.
 func (g *Gossip) publish(ctx context.Context) error {
 	tick := time.NewTicker(publishEvery)
 	defer tick.Stop()
@@ -266,7 +265,7 @@ func (g *Gossip) tell(now time.Time) {
 	every := max(refreshEvery, time.Duration(g.alive.Load())*50*time.Millisecond)
 	spread := g.again || g.own.Seq == 1 || !m.sameNews(g.own) || now.Sub(g.published) >= every
 	if !spread {
-		m.Seq = g.own.Seq // others have that one; what they are told next is newer
+		m.Seq = g.own.Seq // the others have this number, and the next report gets a higher one
 		g.nodes[g.name].msg, g.nodes[g.name].heard = m, now
 		poke(g.wake)
 		return
@@ -293,7 +292,7 @@ func (g *Gossip) stepSpill(now time.Time) float64 {
 	return g.spill.Step(place.Load, place.Spill, room, passed)
 }
 
-// nextLocked makes the message that follows the own one.
+// nextLocked builds this node's next message.
 func (g *Gossip) nextLocked(s regions.NodeStatus) *message {
 	m := newMessage(s, g.coords.GetCoordinate())
 	m.Born, m.Seq = g.own.Born, g.own.Seq+1
@@ -315,7 +314,7 @@ func (g *Gossip) setOwnLocked(m *message) error {
 	return nil
 }
 
-// watch makes views: soon after something changed, and every second, because time alone changes some of it.
+// watch builds a view soon after each change. It also builds one every second, because parts of it depend on the time.
 func (g *Gossip) watch(ctx context.Context) error {
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
@@ -339,7 +338,7 @@ func (g *Gossip) watch(ctx context.Context) error {
 	}
 }
 
-// forgetLocked drops nodes that are gone for long, and what was told of nodes that never were members.
+// forgetLocked drops nodes that have been gone for a long time, and the statuses of nodes that were never members.
 func (g *Gossip) forgetLocked(now time.Time) {
 	for name, n := range g.nodes {
 		gone := now.Sub(n.since)
@@ -383,7 +382,7 @@ func (g *Gossip) makeViewLocked(now time.Time) {
 	}
 }
 
-// matters tells whether two views differ in where something is to be sent.
+// matters tells whether two views differ in a way that affects routing.
 func matters(a, b *regions.View) bool {
 	if len(a.Places) != len(b.Places) || a.Epoch != b.Epoch {
 		return true

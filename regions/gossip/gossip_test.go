@@ -47,7 +47,7 @@ func (n *network) cut(apart bool) {
 	n.apart = apart
 }
 
-// wire is one node's end of it.
+// wire is one node's end of the network.
 type wire struct {
 	*memberlist.NetTransport
 	net  *network
@@ -176,7 +176,7 @@ func (m *member) ready() string {
 
 func seed(m *member) func(*Config) { return func(c *Config) { c.Seeds = []string{m.Addr()} } }
 
-// TestNodesLearnOfEachOther: three regions, then a change of one that all see, then one that leaves.
+// TestNodesLearnOfEachOther starts three regions. All see one of them change, and then see one leave.
 func TestNodesLearnOfEachOther(t *testing.T) {
 	a := start(t, "a", func(c *Config) { c.Keys = []string{"a key of sixteen bytes"} })
 	with := func(c *Config) { c.Keys, c.Seeds = []string{"a key of sixteen bytes"}, []string{a.Addr()} }
@@ -225,12 +225,12 @@ func TestNodesLearnOfEachOther(t *testing.T) {
 	}
 }
 
-// refused counts what the node did not believe, for a reason.
+// refused returns how many inputs the node refused for the given reason.
 func (m *member) refused(reason string) float64 {
 	return testutil.ToFloat64(m.metrics.refused.WithLabelValues(reason))
 }
 
-// TestStrangersGetNowhere: another name, another key, or none, and the others do not notice them.
+// TestStrangersGetNowhere: the others ignore a node with another deployment name, another key or no key.
 func TestStrangersGetNowhere(t *testing.T) {
 	const key = "a key of sixteen bytes"
 	a := start(t, "a", func(c *Config) { c.Keys = []string{key} })
@@ -258,7 +258,7 @@ func TestStrangersGetNowhere(t *testing.T) {
 	}
 }
 
-// TestKeysRotate goes through the three steps of a change of keys, and never do two nodes lose each other.
+// TestKeysRotate goes through the three steps of a key rotation. No two nodes ever lose each other.
 func TestKeysRotate(t *testing.T) {
 	const first, second = "the first key, of old", "the second key, of now"
 	a := start(t, "a", func(c *Config) { c.Keys = []string{first} })
@@ -314,7 +314,7 @@ func TestKeysRotate(t *testing.T) {
 	}
 }
 
-// TestPartitionHeals cuts three regions in two until each side has given the other up, and mends it.
+// TestPartitionHeals partitions three regions until each side has given up on the other, and then restores the link.
 func TestPartitionHeals(t *testing.T) {
 	var lan network
 	on := func(side string, seeds ...*member) func(*Config) {
@@ -345,7 +345,7 @@ func TestPartitionHeals(t *testing.T) {
 	}
 }
 
-// TestRoundTripsAndClocks: coordinates find the delay between two sides; a node with a wrong clock is told.
+// TestRoundTripsAndClocks: coordinates find the delay between two sides, and a wrong clock is reported.
 func TestRoundTripsAndClocks(t *testing.T) {
 	lan := network{delay: 15 * time.Millisecond}
 	a := start(t, "a", func(c *Config) { c.transport = lan.join(t, "left") })
@@ -407,7 +407,7 @@ func TestDamper(t *testing.T) {
 	if took := now.Sub(at); took > 4*time.Minute {
 		t.Errorf("after a hundred deaths it takes %v", took)
 	}
-	for range 10 { // now and then is no flapping
+	for range 10 { // occasional deaths are not flapping
 		d.died(now)
 		now = now.Add(3 * time.Minute)
 	}
@@ -416,7 +416,7 @@ func TestDamper(t *testing.T) {
 	}
 }
 
-// TestFlappingNodeIsNotUsed kills and revives a node until it is not trusted, as seen by another.
+// TestFlappingNodeIsNotUsed kills and revives a node until another node no longer trusts it.
 func TestFlappingNodeIsNotUsed(t *testing.T) {
 	var lan network
 	a := start(t, "a", func(c *Config) { c.transport = lan.join(t, "left") })
@@ -437,7 +437,7 @@ func TestFlappingNodeIsNotUsed(t *testing.T) {
 	}
 }
 
-// TestClockThatWentBack: a node that starts with a clock behind that of its former life is heard all the same.
+// TestClockThatWentBack: a node is still heard if it restarts with a clock behind that of its previous run.
 func TestClockThatWentBack(t *testing.T) {
 	a := start(t, "a", nil)
 	first := start(t, "b", func(c *Config) { c.Name, c.Seeds = "b/1", []string{a.Addr()} })
@@ -496,7 +496,7 @@ func TestConfigFaults(t *testing.T) {
 	}
 }
 
-// TestStatusFitsIntoAPacket: the longest status that is sent fits, and comes out as it went in.
+// TestStatusFitsIntoAPacket: the longest possible status fits, and decodes unchanged.
 func TestStatusFitsIntoAPacket(t *testing.T) {
 	s := regions.NodeStatus{Name: strings.Repeat("n", maxName), Region: "a234567890123456789012345678901b",
 		Point: geo.Point{Lat: -89.123456789, Lng: -179.123456789}, Health: regions.Unhealthy,

@@ -11,12 +11,12 @@ import (
 	"github.com/shortline/shortline/internal/gauge"
 )
 
-// metrics are what the view says, by region, and what was refused.
+// metrics report the view by region, and count refused input.
 type metrics struct {
 	refused *prometheus.CounterVec
 
 	mu     sync.Mutex
-	last   map[string]time.Time // guarded by mu; of each warning
+	last   map[string]time.Time // guarded by mu; when each warning was last logged
 	hushed map[string]int       // guarded by mu
 }
 
@@ -34,7 +34,7 @@ func newMetrics(r prometheus.Registerer, g *Gossip) *metrics {
 	return m
 }
 
-// warnEvery is how often the same warning is logged at most: others decide how often there is reason for it.
+// warnEvery is the minimum interval between repeats of a warning. Other nodes control how often its cause occurs.
 const warnEvery = 10 * time.Second
 
 func (m *metrics) warn(log *slog.Logger, text string, args ...any) {
@@ -54,7 +54,7 @@ func (m *metrics) warn(log *slog.Logger, text string, args ...any) {
 	log.Warn(text, args...)
 }
 
-// logWriter passes memberlist's log on: what it warns of, seldom, and all else for debugging.
+// logWriter forwards memberlist's log. Warnings are rate-limited, and everything else is logged at debug level.
 type logWriter struct{ g *Gossip }
 
 // Write is part of io.Writer; it gets one line.
@@ -93,7 +93,7 @@ var (
 	descView = gauge.Desc("shortline_gossip_view_timestamp_seconds", "When the view was made.")
 )
 
-// tellView reads the view when it is asked.
+// tellView reports the view at each scrape.
 func (g *Gossip) tellView(out gauge.Out) {
 	v := g.View()
 	var skew time.Duration

@@ -11,8 +11,8 @@ import (
 	"github.com/hashicorp/memberlist"
 )
 
-// rejoin looks for the others as long as the node runs: memberlist gives up on a node that was away for long, so the sides
-// of a network that was cut in two would stay apart for ever.
+// rejoin looks for other nodes for as long as this one runs. memberlist gives up on a node that has been away for long,
+// so a partition would otherwise never heal.
 func (g *Gossip) rejoin(ctx context.Context, ml *memberlist.Memberlist) error {
 	failures := 0
 	for {
@@ -50,10 +50,10 @@ func (g *Gossip) rejoin(ctx context.Context, ml *memberlist.Memberlist) error {
 	}
 }
 
-// maxLostTried bounds the dead nodes that are tried in one round; which ones is chance.
+// maxLostTried bounds the dead nodes that are tried in one round. They are picked at random.
 const maxLostTried = 5
 
-// lost returns the seeds that are not among the nodes alive, and some nodes that were.
+// lost returns the seeds that are not live members, and some dead nodes.
 func (g *Gossip) lost(ctx context.Context) []string {
 	g.mu.Lock()
 	here := map[string]bool{}
@@ -79,7 +79,7 @@ func (g *Gossip) lost(ctx context.Context) []string {
 	return out
 }
 
-// seedAddrs looks the seeds up anew each time: names move.
+// seedAddrs resolves the seeds every time, because their addresses can change.
 func (g *Gossip) seedAddrs(ctx context.Context) []string {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()

@@ -15,19 +15,19 @@ import (
 	"github.com/shortline/shortline/regions"
 )
 
-// Bounds of what is believed of others.
+// Limits on what is accepted from other nodes.
 const (
 	maxName      = 128
 	maxText      = 200
 	maxReason    = 120
 	maxAddrs     = 4
-	maxStatus    = 1150 // bytes of one message: it has to fit into a packet of 1,400 with what goes around it
+	maxStatus    = 1150 // bytes in a message; with its headers it must fit a packet of 1,400
 	maxNodes     = 4096
 	maxSync      = 8 << 20
 	stateVersion = 1
 )
 
-// message is what a node tells of itself, as it is sent. A newer one of the same node has a greater (Born, Seq).
+// message is a node's status on the wire. A newer message of the same node has a greater (Born, Seq).
 type message struct {
 	Version int    `json:"v"`
 	Born    int64  `json:"b"` // Unix nanoseconds of the node's start, or later
@@ -74,13 +74,10 @@ func (m *message) sameNews(o *message) bool {
 func newMessage(s regions.NodeStatus, c *coordinate.Coordinate) *message {
 	m := &message{
 		Version: stateVersion, Name: s.Name, Region: s.Region, Lat: s.Point.Lat, Lng: s.Point.Lng, Health: s.Health,
-		Reason: clip(s.Reason, maxReason),
-		API:    s.API, Cluster: s.Cluster, Admin: s.Admin, Addrs: s.Addrs, Build: clip(s.Version, 40),
-		Load:     round(s.Load),
-		Capacity: round(s.Capacity),
-		Spill:    math.Round(s.Spill*10_000) / 10_000, Writes: s.Writes, LagMS: s.Lag.Milliseconds(), Epoch: s.Epoch,
-		Position: s.Position,
-		Uncached: math.Round(s.Uncached*100) / 100,
+		Reason: clip(s.Reason, maxReason), API: s.API, Cluster: s.Cluster, Admin: s.Admin, Addrs: s.Addrs,
+		Build: clip(s.Version, 40), Load: round(s.Load), Capacity: round(s.Capacity),
+		Spill: math.Round(s.Spill*10_000) / 10_000, Writes: s.Writes, LagMS: s.Lag.Milliseconds(), Epoch: s.Epoch,
+		Position: s.Position, Uncached: math.Round(s.Uncached*100) / 100,
 	}
 	if c != nil {
 		m.Vec = make([]float32, len(c.Vec))
@@ -114,7 +111,7 @@ func (m *message) encode() ([]byte, error) {
 	return b, nil
 }
 
-// decodeMessage reads and checks what another node sent. Members that are not known are of a later version.
+// decodeMessage reads and checks another node's message. It ignores unknown fields, which come from a later version.
 func decodeMessage(b []byte) (*message, error) {
 	m := new(message)
 	if len(b) > maxStatus {
@@ -168,12 +165,11 @@ func (m *message) status() regions.NodeStatus {
 		API: m.API, Cluster: m.Cluster, Admin: m.Admin, Addrs: m.Addrs, Version: m.Build, Load: m.Load,
 		Capacity: m.Capacity, Spill: m.Spill,
 		Writes: m.Writes, Lag: time.Duration(min(m.LagMS, 1e12)) * time.Millisecond, Epoch: m.Epoch,
-		Position: m.Position,
-		Uncached: m.Uncached,
+		Position: m.Position, Uncached: m.Uncached,
 	}
 }
 
-// coordinate is nil where the message has none.
+// coordinate returns the message's network coordinate, or nil if it has none.
 func (m *message) coordinate() *coordinate.Coordinate {
 	if len(m.Vec) == 0 {
 		return nil
