@@ -15,8 +15,8 @@ import (
 // maxAddrs bounds the addresses of one kind in an answer.
 const maxAddrs = 4
 
-// handle answers one query; nil: there is to be no answer. truncate makes an empty answer that asks to come by TCP. out is where the
-// answer may be written.
+// handle returns the answer to one query, or nil for no answer. With truncate the answer is empty, and asks the client
+// to retry over TCP. handle may write the answer into out.
 func (s *Server) handle(packet []byte, from netip.Addr, tcp, truncate bool, out []byte) []byte {
 	proto := "udp"
 	if tcp {
@@ -56,7 +56,7 @@ func (s *Server) handle(packet []byte, from netip.Addr, tcp, truncate bool, out 
 	return b
 }
 
-// answer fills res and says what it is.
+// answer fills res, and returns the result's label for the metrics.
 func (s *Server) answer(q, res *dns.Msg, from netip.Addr) string {
 	res.SetReply(q)
 	res.RecursionDesired = q.RecursionDesired
@@ -80,7 +80,7 @@ func (s *Server) answer(q, res *dns.Msg, from netip.Addr) string {
 	question := q.Question[0]
 	name := strings.ToLower(question.Name)
 	if question.Qclass != dns.ClassINET || !dns.IsSubDomain(s.zone, name) {
-		return fail(dns.RcodeRefused, "refused") // the zone of somebody else
+		return fail(dns.RcodeRefused, "refused") // not our zone
 	}
 	switch question.Qtype {
 	case dns.TypeAXFR, dns.TypeIXFR, dns.TypeANY, dns.TypeMAILA, dns.TypeMAILB, dns.TypeOPT, dns.TypeTSIG, dns.TypeTKEY:
@@ -94,7 +94,8 @@ func (s *Server) answer(q, res *dns.Msg, from netip.Addr) string {
 	return s.resolve(question, name, subnet, from, res)
 }
 
-// clientSubnet is the network that the resolver asks for, invalid where it tells none; ok is false where it is not well formed.
+// clientSubnet returns the client network that the resolver sent, or an invalid prefix if it sent none. ok is false if
+// the option is malformed.
 func clientSubnet(opt *dns.OPT) (p netip.Prefix, ok bool) {
 	if opt == nil {
 		return p, true
@@ -105,7 +106,7 @@ func clientSubnet(opt *dns.OPT) (p netip.Prefix, ok bool) {
 			continue
 		}
 		addr, valid := netip.AddrFromSlice(e.Address)
-		if !valid && e.SourceNetmask == 0 { // the client wants nothing told of it
+		if !valid && e.SourceNetmask == 0 { // the client has opted out
 			return netip.Prefix{}, true
 		}
 		addr = addr.Unmap()
@@ -170,7 +171,7 @@ func (s *Server) resolve(q dns.Question, name string, subnet netip.Prefix, from 
 		addrs := nsAddrs(ns)
 		if addrs == nil {
 			if addrs = placeAddrs(place, key(subnet, from), from); len(addrs) == 0 {
-				res.Rcode = dns.RcodeServerFailure // better asked again than remembered
+				res.Rcode = dns.RcodeServerFailure // resolvers retry this, but would cache an empty answer
 				res.Authoritative = false
 				return "no_address"
 			}
@@ -204,7 +205,8 @@ func (s *Server) nameserver(name string) *nameserver {
 	return nil
 }
 
-// choose finds the region for a client, nil where none has an address, and how many bits of the subnet that took.
+// choose returns the region for a client, or nil if no region has an address. scope is how many bits of the subnet the
+// choice used.
 func (s *Server) choose(v *regions.View, subnet netip.Prefix, from netip.Addr) (p *regions.Place, scope int) {
 	point := s.cfg.Point
 	if s.cfg.GeoIP != nil {
@@ -236,7 +238,7 @@ func key(subnet netip.Prefix, from netip.Addr) uint64 {
 	return regions.ClientKey(subnet.String())
 }
 
-// tellScope says for which part of the subnet the answer holds.
+// tellScope adds the scope: the part of the subnet for which the answer is valid.
 func (s *Server) tellScope(res *dns.Msg, subnet netip.Prefix, scope int) {
 	opt := res.IsEdns0()
 	if opt == nil || !subnet.IsValid() {
@@ -264,8 +266,8 @@ func hasAddrs(p *regions.Place, from netip.Addr) bool {
 	return false
 }
 
-// placeAddrs are the addresses of the nodes that are ready, or else of those alive, beginning with another node for each client. An
-// address that nodes share, such as that of a balancer before them, is there once.
+// placeAddrs returns the addresses of the ready nodes, or else of the live ones. The first node depends on the client.
+// An address that nodes share, such as a load balancer's, appears once.
 func placeAddrs(p *regions.Place, key uint64, from netip.Addr) []netip.Addr {
 	if p == nil {
 		return nil
@@ -309,7 +311,8 @@ func appendAddrs(rrs []dns.RR, header dns.RR_Header, addrs []netip.Addr) []dns.R
 	return rrs
 }
 
-// https tells browsers of the port and the addresses at once; nil where the region is not reached by HTTPS.
+// https returns the HTTPS record, which gives browsers the port and the addresses together. It returns nil if the
+// region does not serve HTTPS.
 func https(header dns.RR_Header, p *regions.Place, key uint64, from netip.Addr) dns.RR {
 	if p == nil {
 		return nil
@@ -350,7 +353,7 @@ func (s *Server) soa(v *regions.View) *dns.SOA {
 		Serial: uint32(serial), Refresh: 3600, Retry: 600, Expire: 86400, Minttl: s.ttl}
 }
 
-// addNS adds the zone's name servers, with the addresses of those inside.
+// addNS adds the zone's name servers, with the addresses of those inside the zone.
 func (s *Server) addNS(v *regions.View, header dns.RR_Header, from netip.Addr, res *dns.Msg) {
 	header.Ttl = 3600
 	for i := range s.ns {
@@ -367,7 +370,7 @@ func (s *Server) addNS(v *regions.View, header dns.RR_Header, from netip.Addr, r
 			glue := appendAddrs(nil, dns.RR_Header{Name: ns.name, Rrtype: kind, Class: dns.ClassINET, Ttl: s.ttl},
 				addrs)
 			at := len(res.Extra)
-			if opt := res.IsEdns0(); opt != nil { // that comes last
+			if opt := res.IsEdns0(); opt != nil { // the OPT record comes last
 				at--
 			}
 			res.Extra = append(res.Extra[:at:at], append(glue, res.Extra[at:]...)...)

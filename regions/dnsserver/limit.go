@@ -8,21 +8,21 @@ import (
 	"time"
 )
 
-// verdict is what a query gets.
+// verdict is the limiter's decision on a query.
 type verdict uint8
 
 const (
 	pass verdict = iota
-	slip         // an empty answer that asks to come by TCP: who did ask can, and who is only pretended to cannot be flooded
+	slip         // an empty answer that asks for TCP: a real client can retry, and a spoofed one is not flooded
 	drop
 )
 
-// limiter bounds the answers to each network, so that nobody can use this server to flood another. It has a fixed number of
-// buckets; networks that share one share its rate. It takes no lock.
+// limiter bounds the answers to each network, so that nobody can use this server to flood another. It has a fixed
+// number of buckets; networks that share one share its rate. It takes no lock.
 type limiter struct {
 	rate    float64
 	seed    maphash.Seed
-	buckets [1 << 15]atomic.Uint64 // milliseconds since the epoch of the limiter (upper 40 bits), level in 1/64 (lower 24)
+	buckets [1 << 15]atomic.Uint64 // upper 40 bits: milliseconds since born; lower 24: the level in 1/64
 	slips   atomic.Uint32
 	born    time.Time
 }
@@ -31,7 +31,7 @@ func newLimiter(rate float64) *limiter {
 	return &limiter{rate: rate, seed: maphash.MakeSeed(), born: time.Now()}
 }
 
-// netPrefix is the network that is counted together.
+// netPrefix returns the network whose addresses share one limit.
 func netPrefix(a netip.Addr) netip.Prefix {
 	bits := 24
 	if a.Is6() {
@@ -54,7 +54,7 @@ func (l *limiter) take(from netip.Addr, now time.Time) verdict {
 		if ms > then {
 			level = max(0, level-float64(ms-then)*l.rate/1000)
 		}
-		over := level+1 > l.rate // a second's worth at once
+		over := level+1 > l.rate // the burst is one second's worth
 		next := min(level+1, l.rate+1, float64(1<<24-1)/64)
 		if b.CompareAndSwap(old, max(ms, then)<<24|uint64(math.Round(next*64))&(1<<24-1)) {
 			switch {

@@ -36,27 +36,27 @@ const (
 	maxUDPAnswer = 1232
 )
 
-// Config sets up a Server. Listen, Zone and View are required; for all else zero works.
+// Config sets up a Server. Listen, Zone and View are required. The zero value works for all other fields.
 type Config struct {
 	// Listen is the "host:port" to listen on, by UDP and TCP.
 	Listen string
 	// Zone is the name that it is the authority for, such as "stores.example.org".
 	Zone string
-	// Nameservers are the zone's: "name", or "name=address" for one inside the zone. None: ns1 of the zone with the addresses of
-	// this node's region.
+	// Nameservers are the zone's name servers: "name", or "name=address" for one inside the zone. The default is ns1 in
+	// the zone, with the addresses of this node's region.
 	Nameservers []string
-	// Contact is the mail address of who looks after the zone ("hostmaster@ZONE").
+	// Contact is the mail address of the zone's administrator ("hostmaster@ZONE").
 	Contact string
-	// CAA are the authorities that may issue certificates for the zone; none: no such record.
+	// CAA lists the authorities that may issue certificates for the zone. If it is empty, there is no CAA record.
 	CAA []string
-	// TTL is how long answers may be kept (30 s).
+	// TTL is how long answers may be cached (30 s).
 	TTL time.Duration
-	// Rate is how many answers a second one network (/24, /56) gets by UDP (200); every second one beyond is an empty one that
-	// asks to come by TCP, the rest is dropped. Negative: no limit.
+	// Rate is how many UDP answers one network (/24, /56) gets each second (200). Above that, every other query gets an
+	// empty answer that asks for TCP, and the rest are dropped. A negative rate means no limit.
 	Rate float64
 
-	// View is what is known of all regions; GeoIP finds addresses (nil: none); Point is where this node's region is: clients
-	// of whom nothing is known are taken to be there.
+	// View returns what is known of all regions. GeoIP locates addresses, and may be nil. Point is the location of this
+	// node's region. Clients with an unknown location are assumed to be there.
 	View  func() *regions.View
 	GeoIP func(netip.Addr) (geo.Point, bool)
 	Point geo.Point
@@ -110,7 +110,7 @@ func New(cfg Config) (*Server, error) {
 	return s, nil
 }
 
-// configure checks the configuration and reads names out of it.
+// configure checks the configuration and parses its names.
 func (s *Server) configure() error {
 	var faults []error
 	fault := func(format string, args ...any) { faults = append(faults, fmt.Errorf(format, args...)) }
@@ -186,7 +186,7 @@ func (s *Server) Run(ctx context.Context) error {
 	return s.Serve(ctx, pc, l)
 }
 
-// listen opens both listeners, on the same port where that is left to the system.
+// listen opens the TCP and UDP listeners. They share a port even if the system picks it.
 func (s *Server) listen() (*net.UDPConn, net.Listener, error) {
 	l, err := net.Listen("tcp", s.cfg.Listen)
 	if err != nil {
@@ -200,7 +200,7 @@ func (s *Server) listen() (*net.UDPConn, net.Listener, error) {
 	return pc.(*net.UDPConn), l, nil
 }
 
-// Serve is Run with listeners that are open. It closes them.
+// Serve is like Run, but takes open listeners. It closes them.
 func (s *Server) Serve(ctx context.Context, pc *net.UDPConn, l net.Listener) error {
 	group, ctx := errgroup.WithContext(ctx)
 	stop := context.AfterFunc(ctx, func() { _ = pc.Close(); _ = l.Close() })
@@ -229,8 +229,8 @@ func (s *Server) Serve(ctx context.Context, pc *net.UDPConn, l net.Listener) err
 	return nil
 }
 
-// servePackets answers what comes in at one address, a packet at a time: nothing queues but in the socket, which drops what
-// is too much.
+// servePackets answers the queries to one address, a packet at a time. The only queue is the socket's buffer, which
+// drops packets when it is full.
 func (s *Server) servePackets(ctx context.Context, pc *net.UDPConn) error {
 	buf, out := make([]byte, maxUDPQuery), make([]byte, 0, maxUDPAnswer)
 	for {
@@ -239,7 +239,7 @@ func (s *Server) servePackets(ctx context.Context, pc *net.UDPConn) error {
 			if ctx.Err() != nil || errors.Is(err, net.ErrClosed) {
 				return nil
 			}
-			continue // an error of an answer before, such as a port that is closed
+			continue // an error from an earlier answer, such as a closed port
 		}
 		if b := s.packet(buf[:n], from.Addr().Unmap(), out[:0]); b != nil {
 			_, _ = pc.WriteToUDPAddrPort(b, from)
@@ -247,7 +247,7 @@ func (s *Server) servePackets(ctx context.Context, pc *net.UDPConn) error {
 	}
 }
 
-// serveSessions is servePackets for a socket of many addresses.
+// serveSessions is like servePackets, for a socket that listens on all addresses.
 func (s *Server) serveSessions(ctx context.Context, pc *net.UDPConn) error {
 	buf, out := make([]byte, maxUDPQuery), make([]byte, 0, maxUDPAnswer)
 	for {
@@ -265,7 +265,7 @@ func (s *Server) serveSessions(ctx context.Context, pc *net.UDPConn) error {
 	}
 }
 
-// packet answers one query by UDP, nil where there is to be no answer.
+// packet returns the answer to one UDP query, or nil for no answer.
 func (s *Server) packet(q []byte, from netip.Addr, out []byte) []byte {
 	verdict := s.limit.take(from, s.cfg.Now())
 	if verdict == drop {
@@ -275,7 +275,8 @@ func (s *Server) packet(q []byte, from netip.Addr, out []byte) []byte {
 	return s.handle(q, from, false, verdict == slip, out)
 }
 
-// serveTCP takes a bounded number of connections; past it the oldest silent ones give way by their deadlines.
+// serveTCP serves a bounded number of connections, and closes further ones at once. Idle connections time out and free
+// their slots.
 func (s *Server) serveTCP(ctx context.Context, l net.Listener) error {
 	slots := make(chan struct{}, maxTCPConns)
 	var conns sync.WaitGroup
@@ -286,7 +287,7 @@ func (s *Server) serveTCP(ctx context.Context, l net.Listener) error {
 			if ctx.Err() != nil || errors.Is(err, net.ErrClosed) {
 				return nil
 			}
-			time.Sleep(5 * time.Millisecond) // out of files: it may be over soon
+			time.Sleep(5 * time.Millisecond) // out of file descriptors, perhaps only briefly
 			continue
 		}
 		select {
@@ -329,14 +330,15 @@ func (s *Server) serveConn(c net.Conn) {
 		if b == nil {
 			return
 		}
-		if _, err := c.Write(append(binary.BigEndian.AppendUint16(make([]byte, 0, 2+len(b)), uint16(len(b))),
-			b...)); err != nil {
+		if _, err := c.Write(
+			append(binary.BigEndian.AppendUint16(make([]byte, 0, 2+len(b)), uint16(len(b))), b...),
+		); err != nil {
 			return
 		}
 	}
 }
 
-// apiPort is the port of a node's API where clients speak HTTPS to it; ok is false where they do not.
+// apiPort returns the port of a node's API. ok is false if the API does not use HTTPS.
 func apiPort(api string) (port string, ok bool) {
 	u, err := url.Parse(api)
 	if err != nil || u.Scheme != "https" {

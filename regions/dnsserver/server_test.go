@@ -92,7 +92,7 @@ var world = map[regions.ID]geo.Point{
 	"eu-west": {Lat: 53.3, Lng: -6.3}, "ap-south": {Lat: 19, Lng: 72.9}, "ap-northeast": {Lat: 35.7, Lng: 139.7},
 }
 
-// addrOf is the address of a region's node; those of one region are alike but for the last byte.
+// addrOf returns the address of a region's node. A region's addresses differ only in the last byte.
 func addrOf(id regions.ID, node int) netip.Addr {
 	n := byte(0)
 	for other := range world {
@@ -149,7 +149,7 @@ func newRig(t testing.TB, change func(*Config)) *rig {
 	return r
 }
 
-// ask goes through packets, as from an address.
+// ask sends a query in wire format, as if it came from an address.
 func (r *rig) ask(t testing.TB, m *dns.Msg, from string, tcp bool) *dns.Msg {
 	t.Helper()
 	q, err := m.Pack()
@@ -212,7 +212,7 @@ func regionOf(t testing.TB, res *dns.Msg) regions.ID {
 	return found
 }
 
-// nearest is by the law of cosines, for comparison.
+// nearest finds the nearest region by the law of cosines, for comparison.
 func nearest(lat, lng float64, without regions.ID) regions.ID {
 	best, at := regions.ID(""), geo.Metres(1e9)
 	for id, p := range world {
@@ -394,7 +394,7 @@ func TestHostileQueries(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	loop := append(whole[:12:12], 0xc0, 12, 0, 1, 0, 1) // the name says that it goes on where it begins
+	loop := append(whole[:12:12], 0xc0, 12, 0, 1, 0, 1) // the name's compression pointer points to itself
 	for name, junk := range map[string][]byte{
 		"cut in the name": whole[:20], "cut behind it": whole[:len(whole)-3], "a name without an end": loop,
 	} {
@@ -452,7 +452,7 @@ func TestRateLimit(t *testing.T) {
 	}
 }
 
-// TestOverTheNetwork asks the running server by UDP and TCP, also on a socket of every address.
+// TestOverTheNetwork queries the running server over UDP and TCP, also when it listens on all addresses.
 func TestOverTheNetwork(t *testing.T) {
 	for _, listen := range []string{"127.0.0.1:0", ":0"} {
 		r := newRig(t, func(c *Config) { c.Listen = listen })
@@ -567,8 +567,9 @@ func BenchmarkPacket(b *testing.B) {
 	}
 }
 
-// BenchmarkLoopback asks a running server by UDP from many networks, and reports the answers a second. With -cpu 1 the server
-// shares its one processor with those who ask. A socket of every address, as of --dns-listen :53, has to say which one answers.
+// BenchmarkLoopback queries a running server over UDP from many networks, and reports answers a second. With -cpu 1 the
+// server shares its processor with the clients. A socket on all addresses, as with --dns-listen :53, must also set each
+// answer's source address.
 func BenchmarkLoopback(b *testing.B) {
 	b.Run("one address", func(b *testing.B) { benchmarkLoopback(b, "127.0.0.1:0") })
 	b.Run("every address", func(b *testing.B) { benchmarkLoopback(b, ":0") })
