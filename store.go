@@ -162,11 +162,13 @@ func (s *Store) Validate() error {
 		f.add("tags", "has %d entries, at most %d are allowed", len(s.Tags), MaxTags)
 	}
 	for i, t := range s.Tags {
-		name := fmt.Sprintf("tags[%d]", i)
+		before := len(f)
 		if t == "" {
-			f.add(name, "is empty")
+			f.add("", "is empty")
 		}
-		f.text(name, t, MaxTagBytes)
+		if f.text("", t, MaxTagBytes); len(f) > before { // naming every tag would cost more than checking it
+			f[before].Field = fmt.Sprintf("tags[%d]", i)
+		}
 	}
 	if math.IsNaN(s.ServiceS) || s.ServiceS < 0 || s.ServiceS > MaxServiceS {
 		f.add("service_s", "must be between 0 and %d seconds", MaxServiceS)
@@ -246,6 +248,10 @@ func (s *Store) Equal(o *Store) bool {
 // anything after the object. It ignores open, opens_at and closes_at, so that a client can send a response back. The
 // error is an *InvalidError or a syntax error, and can be shown to the client.
 func DecodeStore(data []byte) (Store, error) {
+	if s, ok := scanStore(string(data)); ok {
+		s.Normalize()
+		return s, nil
+	}
 	var s Store
 	if !utf8.Valid(data) {
 		return s, &InvalidError{Faults: []FieldError{{Field: "body", Detail: "is not valid UTF-8"}}}

@@ -219,7 +219,7 @@ func scanRow(rows pgx.Rows) (r replication.Row, err error) {
 	}
 	r.Store.ID = shortline.StoreID(id)
 	if !r.Deleted {
-		if r.Store, err = decodeStore(r.Store.ID, body); err != nil {
+		if r.Store, err = shortline.DecodeStored(r.Store.ID, body); err != nil {
 			return r, err
 		}
 	}
@@ -229,17 +229,6 @@ func scanRow(rows pgx.Rows) (r replication.Row, err error) {
 		}
 	}
 	return r, nil
-}
-
-func decodeStore(id shortline.StoreID, body string) (shortline.Store, error) {
-	var st shortline.Store
-	if err := json.Unmarshal([]byte(body), &st); err != nil {
-		return st, fmt.Errorf("store %s: its body is damaged: %w", id, err)
-	}
-	if st.ID != id {
-		return st, fmt.Errorf("store %s: its body is that of store %q", id, st.ID)
-	}
-	return st, nil
 }
 
 func decodeNotes(store string, body *string) (*shortline.LineNotes, error) {
@@ -405,7 +394,7 @@ func (r *changeRow) scan(rows pgx.Rows) (*shortline.Change, error) {
 			return nil, fmt.Errorf("change (%d, %d): %w", ch.XID, ch.ID, err)
 		}
 	case shortline.StorePut:
-		st, err := decodeStore(shortline.StoreID(ch.Subject), r.body.String)
+		st, err := shortline.DecodeStored(shortline.StoreID(ch.Subject), r.body.String)
 		if err != nil {
 			return nil, fmt.Errorf("change (%d, %d): %w", ch.XID, ch.ID, err)
 		}

@@ -197,7 +197,7 @@ func (c *commit) loadStores(ids map[shortline.StoreID]bool, bodies bool) error {
 		return err
 	}
 	for _, id := range sorted {
-		if ids[id] {
+		if ids[id] && c.b.Stores[id] != nil {
 			c.w.add(string(id))
 		}
 	}

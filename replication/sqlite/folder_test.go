@@ -577,3 +577,13 @@ func TestBackupOfARelativeFolder(t *testing.T) {
 		t.Errorf("the backup has schema %d: %v", version, err)
 	}
 }
+
+func TestBackupLeavesAnotherOneAlone(t *testing.T) {
+	dir, to := t.TempDir(), t.TempDir()
+	mustOpen(t, dir)
+	write(t, to, "copy.part", []byte("under way"))
+	err := Backup(dir, filepath.Join(to, "copy"))
+	if left, _ := os.ReadFile(filepath.Join(to, "copy.part")); err == nil || string(left) != "under way" {
+		t.Errorf("the other backup's file holds %q; error: %v", left, err)
+	}
+}

@@ -33,11 +33,14 @@ func Backup(dir, file string) (err error) {
 		return err
 	}
 	part := file + ".part"
-	defer func() { err = errors.Join(err, os.RemoveAll(part)) }()
 	empty, err := os.OpenFile(part, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600) // it holds hashes of keys
+	if errors.Is(err, fs.ErrExist) {
+		return fmt.Errorf("%s exists: wait for the other backup, or delete the file if none is running", part)
+	}
 	if err != nil {
 		return fmt.Errorf("write a backup: %w", err)
 	}
+	defer func() { err = errors.Join(err, os.RemoveAll(part)) }()
 	if err := empty.Close(); err != nil {
 		return err
 	}
@@ -178,7 +181,7 @@ func (s *Store) moveStores(after string) (_ *replication.Plan, last string, err 
 	for _, r := range c.b.Stores {
 		r.Stored, r.Dirty, r.QueueDirty, r.NotesDirty = false, true, true, r.Notes != nil
 		if r.Live {
-			st, err := decodeStore(r.ID, r.Body)
+			st, err := shortline.DecodeStored(r.ID, r.Body)
 			if err != nil {
 				return nil, "", err
 			}

@@ -29,7 +29,7 @@ func (c readConnector) Driver() driver.Driver { return &sqlite3.SQLiteDriver{} }
 
 // reads holds the prepared statements. Each runs as its own read transaction, which sees one state and ends after the
 // last row.
-type reads struct{ head, snapshot, keys, changes, rows, rollups *sql.Stmt }
+type reads struct{ head, snapshot, sample, keys, changes, rows, rollups *sql.Stmt }
 
 func (r *reads) prepare(ctx context.Context, db *sql.DB) error {
 	const row = "SELECT s.id, s.rev, s.deleted, s.body, q.rev, q.length, q.updated_at, q.served, q.busy_ms, " +
@@ -41,6 +41,8 @@ func (r *reads) prepare(ctx context.Context, db *sql.DB) error {
 		{&r.head, "SELECT epoch, last_xid FROM control"},
 		{&r.snapshot, row + "s.id > ? ORDER BY s.id LIMIT ?"},
 		{&r.rows, row + "s.deleted = 0 AND s.id IN (SELECT value FROM json_each(?))"},
+		{&r.sample, `WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 200)
+			SELECT id FROM stores WHERE no IN (SELECT i * next_store / 201 FROM n, control) ORDER BY id`},
 		{&r.keys, "SELECT id, rev, hash, body FROM keys ORDER BY id"},
 		// The control row is joined to every change, so both come from one state. It is returned even without changes.
 		// With a bare parameter as its LIMIT, SQLite would recompile the statement for every poll.
@@ -125,6 +127,20 @@ func (s *Store) Snapshot(ctx context.Context, after shortline.StoreID, limit int
 	return s.rows(ctx, "read a snapshot", s.read.snapshot, max(limit, 0), string(after), max(limit, 0))
 }
 
+// Splits implements replication.Splitter, from a sample of 200 stores.
+func (s *Store) Splits(ctx context.Context, n int) (splits []shortline.StoreID, err error) {
+	var sample []shortline.StoreID
+	err = s.query(ctx, "look for parts of a snapshot", s.read.sample, nil, func(row []any) error {
+		id, _ := row[0].(string)
+		sample = append(sample, shortline.StoreID(id))
+		return nil
+	})
+	for i := 1; i < n && len(sample) > n; i++ {
+		splits = append(splits, sample[i*len(sample)/n])
+	}
+	return splits, err
+}
+
 // Rows implements replication.Details.
 func (s *Store) Rows(ctx context.Context, ids []shortline.StoreID) ([]replication.Row, error) {
 	if len(ids) == 0 {
@@ -161,7 +177,7 @@ func scanRow(row []any) (r replication.Row, err error) {
 	}
 	r.Rev, r.Deleted, r.Store.ID = uint64(rev), deleted != 0, shortline.StoreID(id)
 	if !r.Deleted {
-		if r.Store, err = decodeStore(r.Store.ID, body); err != nil {
+		if r.Store, err = shortline.DecodeStored(r.Store.ID, body); err != nil {
 			return r, err
 		}
 	}
@@ -187,17 +203,6 @@ func scanRow(row []any) (r replication.Row, err error) {
 		Length: int(n), UpdatedAt: time.UnixMilli(at).UTC(), Rev: r.QueueRev, LearnedS: flow.ServiceS(),
 	}
 	return r, nil
-}
-
-func decodeStore(id shortline.StoreID, body string) (shortline.Store, error) {
-	var st shortline.Store
-	if err := json.Unmarshal([]byte(body), &st); err != nil {
-		return st, fmt.Errorf("store %s: its body is damaged: %w", id, err)
-	}
-	if st.ID != id {
-		return st, fmt.Errorf("store %s: its body is that of store %q", id, st.ID)
-	}
-	return st, nil
 }
 
 func decodeNotes(body any) (*shortline.LineNotes, error) {
@@ -318,7 +323,7 @@ func scanChange(row []any) (ch shortline.Change, err error) {
 		}
 	case shortline.StorePut:
 		body, _ := row[11].(string)
-		st, err := decodeStore(shortline.StoreID(subject), body)
+		st, err := shortline.DecodeStored(shortline.StoreID(subject), body)
 		if err != nil {
 			return ch, err
 		}
