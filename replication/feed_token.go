@@ -94,7 +94,7 @@ func (f *Feed) settle(ctx context.Context, t Token, within time.Duration) error 
 		case <-ask.C:
 			answer = make(chan error, 1)
 			// This goroutine may outlive settle. The read timeout bounds it.
-			go func(answer chan error) { answer <- f.Judge(ctx, t) }(answer)
+			go func(answer chan error, t Token) { answer <- f.Judge(ctx, t) }(answer, t)
 		case err := <-answer:
 			answer, patience = nil, max(2*patience, time.Second)
 			switch {
