@@ -18,7 +18,12 @@ import (
 //
 // The points share one allocation, at 32 bytes each. It is freed only when all of them have been deleted or moved, or
 // by the next Build.
-func (x *Index) Build(points iter.Seq2[Ref, Point]) error {
+func (x *Index) Build(points iter.Seq2[Ref, Point]) error { return x.BuildIn(points, nil) }
+
+// BuildIn is Build for a caller that knows a valid cell of each point, of any resolution. H3 takes most of a build's
+// time, and is then asked only where a cell has too many points for a leaf. A wrong cell can make searches slower but
+// not wrong, because their bounds come from the points.
+func (x *Index) BuildIn(points iter.Seq2[Ref, Point], cellOf func(Ref) Cell) error {
 	var raw []rawPoint
 	slots := 0
 	for ref, p := range points {
@@ -31,7 +36,7 @@ func (x *Index) Build(points iter.Seq2[Ref, Point]) error {
 		raw = append(raw, rawPoint{p, ref})
 		slots = max(slots, int(ref)+1)
 	}
-	keys, spots := x.arrange(raw)
+	keys, spots := x.arrange(raw, cellOf)
 	paths := make([]path, slots)
 	for _, k := range keys {
 		if paths[k.ref] != 0 {
@@ -69,14 +74,27 @@ type sortable struct {
 }
 
 // arrange gives the points' keys in order, and the points in the same order.
-func (x *Index) arrange(raw []rawPoint) ([]key, []spot) {
+func (x *Index) arrange(raw []rawPoint, cellOf func(Ref) Cell) ([]key, []spot) {
 	order := make([]sortable, len(raw))
+	for i, p := range raw {
+		order[i] = sortable{ref: p.ref, nth: uint32(i)}
+	}
+	byKey := func(a, b sortable) int { return key{a.path, a.ref}.compare(key{b.path, b.ref}) }
+	if cellOf != nil {
+		for i, p := range raw {
+			order[i].path = x.grid.pathTo(cellOf(p.ref))
+		}
+		slices.SortFunc(order, byKey)
+		clearCrowded(order)
+	}
 	inParallel(len(raw), func(from, to int) {
-		for i, p := range raw[from:to] {
-			order[from+i] = sortable{x.grid.pathOf(p.Point), p.ref, uint32(from + i)}
+		for i := from; i < to; i++ {
+			if o := &order[i]; o.path == 0 {
+				o.path = x.grid.pathOf(raw[o.nth].Point)
+			}
 		}
 	})
-	slices.SortFunc(order, func(a, b sortable) int { return key{a.path, a.ref}.compare(key{b.path, b.ref}) })
+	slices.SortFunc(order, byKey)
 	keys, spots := make([]key, len(raw)), make([]spot, len(raw))
 	inParallel(len(raw), func(from, to int) {
 		for i := from; i < to; i++ {
@@ -85,6 +103,20 @@ func (x *Index) arrange(raw []rawPoint) ([]key, []spot) {
 		}
 	})
 	return keys, spots
+}
+
+// clearCrowded zeroes each path that has too many points for a leaf. Equal paths must be adjacent.
+func clearCrowded(order []sortable) {
+	for len(order) > 0 {
+		n := 1
+		for n < len(order) && order[n].path == order[0].path {
+			n++
+		}
+		for i := 0; n > leafMax && i < n; i++ {
+			order[i].path = 0
+		}
+		order = order[n:]
+	}
 }
 
 // inParallel shares the range 0 to n among the processors and returns when all of it is done.

@@ -3,6 +3,7 @@ package geo
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"math"
 	"math/rand/v2"
 	"os"
@@ -246,6 +247,41 @@ func TestNearbyBounds(t *testing.T) {
 	} {
 		if got := count(c.q, c.s); got != c.want {
 			t.Errorf("%s: %d, want %d", c.name, got, c.want)
+		}
+	}
+}
+
+func TestBuildInStaysExact(t *testing.T) {
+	rng := rand.New(rand.NewPCG(7, 8))
+	points := hardPoints(rng, 3000)
+	for name, cellOf := range map[string]func(Ref) Cell{
+		"their cells":       func(r Ref) Cell { return CellAt(points[r], 9) },
+		"mixed resolutions": func(r Ref) Cell { return CellAt(points[r], int(r)%(FinestRes+1)) },
+		"wrong cells":       func(r Ref) Cell { return CellAt(points[int(r)/20], 9) },
+	} {
+		x, w := New(byID), worldOf(points)
+		err := x.BuildIn(maps.All(w), cellOf)
+		for round := 0; round < 5 && err == nil; round++ {
+			all := w.crowd()
+			for range 50 {
+				q, within, k := hardQuery(rng, points)
+				err = errors.Join(err, check(x, all, q, within, k))
+			}
+			err = errors.Join(err, x.verify(), x.Update(func(tx *Tx) error {
+				for range 500 {
+					moved, gone := Ref(rng.IntN(2*len(points))), Ref(rng.IntN(len(points)))
+					delete(w, gone)
+					tx.Delete(gone)
+					w[moved] = points[rng.IntN(len(points))]
+					if err := tx.Put(moved, w[moved]); err != nil {
+						return err
+					}
+				}
+				return nil
+			}))
+		}
+		if err != nil {
+			t.Errorf("%s: %v", name, err)
 		}
 	}
 }

@@ -108,7 +108,7 @@ func newGrid() *grid {
 }
 
 // pathOf is the path of a valid point.
-func (g *grid) pathOf(p Point) path {
-	c := CellAt(p, FinestRes)
-	return g.base[c.base()] | path(c.digits())
-}
+func (g *grid) pathOf(p Point) path { return g.pathTo(CellAt(p, FinestRes)) }
+
+// pathTo is the path of a valid cell. Digits finer than the cell are 7, which no finest cell has.
+func (g *grid) pathTo(c Cell) path { return g.base[c.base()] | path(c.digits()) }
