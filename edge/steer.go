@@ -248,9 +248,9 @@ func (s *steering) better(r *http.Request, h http.Header, fixed bool) string {
 	if route.Desperate {
 		return ""
 	}
-	best := &route.Choices[0]
+	best, own := &route.Choices[0], here(&route, s.region)
 	if best.Place.ID == s.region ||
-		loc.source == sourceRegion && best.Distance > s.cfg.Margin && here(&route, s.region).Fault == regions.Fit {
+		loc.source == sourceRegion && best.Distance > s.cfg.Margin && own != nil && own.Fault == regions.Fit {
 		return ""
 	}
 	base := urlFor(best.Place, regions.ClientKey(network(loc.addr)), outsider(r))
@@ -258,7 +258,6 @@ func (s *steering) better(r *http.Request, h http.Header, fixed bool) string {
 		return ""
 	}
 	h[headerNearest], h[headerNearestURL] = []string{string(best.Place.ID)}, []string{base}
-	own := here(&route, s.region)
 	// Clients drop the key on a redirect to another host.
 	if s.cfg.Steer != SteerRedirect || fixed || len(r.Header["Authorization"]) > 0 ||
 		own != nil && own.Fault == regions.Fit && best.Distance+s.cfg.Margin > own.Distance {
