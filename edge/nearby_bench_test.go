@@ -50,11 +50,11 @@ func BenchmarkNearbyHandler(b *testing.B) {
 		name, more string
 		allocs     float64
 	}{
-		{"5_within_5km", "", 9},
-		{"20_within_5km", "&limit=20", 9},
-		{"5_within_5km_open_now_wifi", "&open_now=true&tag=wifi", 10},
-		{"5_within_5km_ids_and_queues", "&fields=id,distance_m,queue", 9},
-		{"5_within_5km_by_wait", "&sort=wait", 16},
+		{"5_within_5km", "", 4},
+		{"20_within_5km", "&limit=20", 4},
+		{"5_within_5km_open_now_wifi", "&open_now=true&tag=wifi", 5},
+		{"5_within_5km_ids_and_queues", "&fields=id,distance_m,queue", 4},
+		{"5_within_5km_by_wait", "&sort=wait", 11},
 	} {
 		b.Run(c.name, func(b *testing.B) {
 			requests := make([]*http.Request, 1000)

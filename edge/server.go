@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"net/netip"
 	"runtime"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -246,10 +247,7 @@ func New(cfg Config, deps Deps) (*Server, error) {
 	s.limiter = newLimiter(&s.cfg, deps.Rates, s.now, registry)
 	s.live = newLiveHub(s, deps.Elsewhere, registry)
 
-	e := s.newEcho()
-	e.Use(crossOrigin)
-	e.Use(s.limitRate)
-	e.Use(s.steer)
+	e := s.newEcho(crossOrigin, s.limitRate, s.steer)
 	routes := append(s.publicRoutes(), s.regionRoutes()...)
 	routes = append(routes, s.tillKeyRoutes()...)
 	routes = append(routes, s.tillRoutes()...)
@@ -296,15 +294,20 @@ func New(cfg Config, deps Deps) (*Server, error) {
 }
 
 // newEcho makes a router with the middleware that every answer passes through.
-func (s *Server) newEcho() *echo.Echo {
+func (s *Server) newEcho(more ...echo.MiddlewareFunc) *echo.Echo {
 	e := echo.New()
 	e.HideBanner, e.HidePort = true, true
 	e.IPExtractor = func(r *http.Request) string {
 		addr, _ := s.steering.client(r)
 		return addr.String()
 	}
-	e.Use(s.observe)
-	e.Use(s.secure)
+	// The chain is built once. echo would build it again for every request.
+	chain := func(c echo.Context) error { return c.Handler()(c) }
+	for _, wrap := range slices.Backward(more) {
+		chain = wrap(chain)
+	}
+	chain = s.observe(s.secure(chain))
+	e.Use(func(echo.HandlerFunc) echo.HandlerFunc { return chain })
 	e.HTTPErrorHandler = func(err error, c echo.Context) {
 		if !c.Response().Committed {
 			_ = writeProblem(c.Response(), c.Request(), asAPIError(err))
