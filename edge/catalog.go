@@ -1,21 +1,16 @@
 package edge
 
 import (
-	"cmp"
 	"fmt"
 	"hash/maphash"
 	"math"
-	"runtime"
-	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
-	"unsafe"
 
 	"github.com/shortline/shortline"
 	"github.com/shortline/shortline/geo"
-	"github.com/shortline/shortline/internal/memory"
 	"github.com/shortline/shortline/replication"
 )
 
@@ -25,6 +20,9 @@ import (
 type Catalog struct {
 	// Now is the clock for dating changes (default time.Now).
 	Now func() time.Time
+	// PreloadBytes is how much of the first snapshot's names and addresses goes into the details cache (none). It must
+	// not exceed Config.DetailsBytes. Later snapshots preload nothing, because two states are in memory then.
+	PreloadBytes int
 
 	current atomic.Pointer[state]
 	live    atomic.Pointer[liveHub] // notified of each change to the state in service; may be nil
@@ -34,6 +32,9 @@ type Catalog struct {
 func (c *Catalog) Begin() replication.View {
 	s := newState()
 	s.catalog = c
+	if c.current.Load() == nil {
+		s.preload = int64(c.PreloadBytes)
+	}
 	return s
 }
 
@@ -74,6 +75,7 @@ type state struct {
 	changed   liveChanges // changes made by the current Apply call
 	used      int         // slots allocated
 	arranged  bool
+	preload   int64 // the bound for details that Load keeps; 0 once it is reached
 	attrs     map[string]*attrs
 	schedules map[string]*schedule
 	hours     map[string]*shortline.Hours // parsed hours of schedules; nil if unreadable
@@ -220,11 +222,11 @@ func (s *state) lookup(id shortline.StoreID) (geo.Ref, bool) {
 func (s *state) Load(rows []replication.Row) {
 	for i := range rows {
 		row := &rows[i]
-		_, sl := s.own(row.Store.ID)
+		ref, sl := s.own(row.Store.ID)
 		if row.Deleted {
 			s.bury(sl, row.Rev, 0)
-		} else {
-			s.putRecord(sl, &row.Store, row.Rev, 0)
+		} else if s.putRecord(sl, &row.Store, row.Rev, 0) && s.preload > 0 {
+			s.preloadDetails(ref, row)
 		}
 		if row.Queue != nil {
 			s.setQueue(sl, row.Queue)
@@ -240,134 +242,17 @@ func (s *state) Load(rows []replication.Row) {
 // Built indexes the loaded rows. It implements replication.View.
 func (s *state) Built() {
 	s.arrange()
-	err := s.index.Build(func(yield func(geo.Ref, geo.Point) bool) {
+	err := s.index.BuildIn(func(yield func(geo.Ref, geo.Point) bool) {
 		for ref := range geo.Ref(s.used) {
 			if rec := s.record(ref); rec.attrs != nil && !yield(ref, geo.Point{Lat: rec.lat, Lng: rec.lng}) {
 				return
 			}
 		}
-	})
+	}, func(ref geo.Ref) geo.Cell { return s.record(ref).cell })
 	if err != nil { // putRecord accepts only valid points
 		panic(fmt.Sprintf("edge: index a snapshot: %v", err))
 	}
 }
-
-// arrange sorts the slots by their stores' cells and lays out records and ids in the same order. Stores that are found
-// together are then close in memory. A snapshot comes in id order, which scatters the stores of a town. arrange runs
-// before the state goes into service.
-func (s *state) arrange() {
-	type placed struct {
-		cell geo.Cell
-		ref  geo.Ref
-	}
-	order := make([]placed, s.used)
-	var workers sync.WaitGroup
-	size := len(order)/runtime.GOMAXPROCS(0) + 1
-	for from := 0; from < len(order); from += size {
-		workers.Go(func() {
-			for i := from; i < min(from+size, len(order)); i++ {
-				order[i].ref = geo.Ref(i)
-				if rec := s.record(geo.Ref(i)); rec.attrs != nil {
-					order[i].cell = geo.CellAt(geo.Point{Lat: rec.lat, Lng: rec.lng}, arrangeRes)
-				}
-			}
-		})
-	}
-	workers.Wait()
-	slices.SortFunc(order, func(a, b placed) int {
-		return cmp.Or(cmp.Compare(a.cell, b.cell), cmp.Compare(a.ref, b.ref))
-	})
-
-	// Use one allocation for each kind of object. A lone object among the snapshot's garbage would keep a whole memory
-	// page from being released. Also, full huge pages stay huge.
-	slots, records := make([]page, (len(order)+pageSize-1)/pageSize), make([]record, len(order))
-	pages, ids, attrs := make([]*page, len(slots)),
-		s.idsOf(len(order), func(i int) geo.Ref { return order[i].ref }),
-		s.gatherAttrs()
-	for i := range pages {
-		pages[i] = &slots[i]
-	}
-	for i := range s.shards {
-		used := s.shards[i].refs.used
-		s.shards[i].refs = idTable{}
-		s.shards[i].refs.resize(used)
-	}
-	for i, o := range order {
-		from, rec, to := s.slot(o.ref), &records[i], &slots[i/pageSize][i%pageSize]
-		*rec = *from.record.Load()
-		rec.id, ids = ids[:len(rec.id)], ids[len(rec.id):]
-		rec.cell, rec.attrs = o.cell, attrs[rec.attrs]
-		to.record.Store(rec)
-		to.queue.Store(from.queue.Load())
-		to.learned.Store(from.learned.Load())
-		to.notes.Store(from.notes.Load())
-		for word := range to.habit {
-			to.habit[word].Store(from.habit[word].Load())
-		}
-		to.queueRev = from.queueRev
-		sh, hash := s.shardOf(rec.id)
-		sh.refs.put(hash, geo.Ref(i))
-	}
-	if len(order) > 0 {
-		var huge memory.Huge
-		huge.Add(unsafe.Pointer(&slots[0]), len(slots)*int(unsafe.Sizeof(slots[0])))
-		huge.Add(unsafe.Pointer(&records[0]), len(records)*int(unsafe.Sizeof(records[0])))
-		huge.Advise()
-	}
-	s.pages.Store(&pages)
-	s.arranged = true
-}
-
-// idsOf returns the ids of n slots, concatenated.
-func (s *state) idsOf(n int, ref func(int) geo.Ref) shortline.StoreID {
-	size := 0
-	for i := range n {
-		size += len(s.record(ref(i)).id)
-	}
-	var all strings.Builder
-	all.Grow(size)
-	for i := range n {
-		all.WriteString(string(s.record(ref(i)).id))
-	}
-	return shortline.StoreID(all.String())
-}
-
-// gatherAttrs moves all attrs and their strings into contiguous memory. It returns a map from old to new pointers, in
-// which nil yields nil.
-func (s *state) gatherAttrs() map[*attrs]*attrs {
-	size, tags := 0, 0
-	for key, a := range s.attrs {
-		size, tags = size+len(key)+len(a.brand), tags+len(a.tags)
-		for _, tag := range a.tags {
-			size += len(tag)
-		}
-	}
-	var all strings.Builder
-	all.Grow(size)
-	move := func(text string) string {
-		all.WriteString(text)
-		return all.String()[all.Len()-len(text):]
-	}
-	together, allTags := make([]attrs, 0, len(s.attrs)), make([]string, 0, tags)
-	moved, keyed := make(map[*attrs]*attrs, len(s.attrs)), make(map[string]*attrs, len(s.attrs))
-	for key, a := range s.attrs {
-		to := *a
-		to.brand = move(a.brand)
-		first := len(allTags)
-		for _, tag := range a.tags {
-			allTags = append(allTags, move(tag))
-		}
-		to.tags = allTags[first:len(allTags):len(allTags)]
-		together = append(together, to)
-		moved[a] = &together[len(together)-1]
-		keyed[move(key)] = moved[a]
-	}
-	s.attrs = keyed
-	return moved
-}
-
-// arrangeRes is the resolution at which a cell covers a few city blocks.
-const arrangeRes = 9
 
 // Apply applies changes from the feed. The newest rev of each row wins. It implements replication.View.
 //

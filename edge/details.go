@@ -3,7 +3,6 @@ package edge
 import (
 	"context"
 	"encoding/binary"
-	"encoding/json"
 	"unsafe"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -133,8 +132,16 @@ func (s *state) keepDetails(row *replication.Row, bound int64) {
 	if rec := sl.record.Load(); rec.attrs == nil || row.Rev < rec.rev {
 		return
 	}
-	if text := encodeDetails(&row.Store, row.Rev, ref); text != nil {
+	if text := encodeDetails(make([]byte, 0, 512), &row.Store, row.Rev, ref); text != nil {
 		s.details.keep(sl, text, bound, s.slot)
+	}
+}
+
+// preloadDetails caches a row of a snapshot, so the first requests need no database. It stops when the cache is full.
+func (s *state) preloadDetails(ref geo.Ref, row *replication.Row) {
+	text := encodeDetails(make([]byte, 0, 512), &row.Store, row.Rev, ref)
+	if text != nil && !s.details.keepIfRoom(s.slot(ref), text, s.preload) {
+		s.preload = 0
 	}
 }
 
@@ -177,26 +184,21 @@ func detailsEnd(d string, part detailsPart) int {
 	return int(d[at]) | int(d[at+1])<<8
 }
 
-// encodeDetails returns the encoded details, or nil if they would be too long.
-func encodeDetails(store *shortline.Store, rev uint64, ref geo.Ref) []byte {
-	b := make([]byte, detailsHead, 512)
+// encodeDetails returns the encoded form, in buffer if it fits. It returns nil if the form would be too long.
+func encodeDetails(buffer []byte, store *shortline.Store, rev uint64, ref geo.Ref) []byte {
+	b := append(buffer[:0], make([]byte, detailsHead)...)
 	end := func(part detailsPart) { binary.LittleEndian.PutUint16(b[detailsEnds+2*part:], uint16(len(b))) }
 	b = append(b, `{"id":"`...)
 	b = append(b, store.ID...) // ids need no escaping
-	b = appendJSON(append(b, textName...), store.Name)
+	b = appendString(append(b, textName...), store.Name)
 	end(partName)
-	b = appendJSON(append(b, textLat...), store.Lat)
+	b = appendCoordinate(append(b, textLat...), store.Lat)
 	end(partLat)
-	b = appendJSON(append(b, textLng...), store.Lng)
+	b = appendCoordinate(append(b, textLng...), store.Lng)
 	end(partLng)
 	b = append(b, textMiddle...)
 	end(partFirst)
-	b = append(b, textAddress...)
-	if store.Address == nil {
-		b = append(b, "{}"...)
-	} else {
-		b = appendJSON(b, store.Address)
-	}
+	b = appendAddress(append(b, textAddress...), store.Address)
 	b = append(b, textOpen...)
 	if len(b) > maxDetails {
 		return nil
@@ -222,12 +224,4 @@ func viewDetails(rec *record, d string) detailsView {
 		lng:     d[lat+len(textLng) : lng],
 		address: d[detailsEnd(d, partFirst)+len(textAddress) : len(d)-len(textOpen)],
 	}
-}
-
-func appendJSON(dst []byte, v any) []byte {
-	text, err := json.Marshal(v)
-	if err != nil { // strings, finite numbers and structs of strings only
-		return append(dst, "null"...)
-	}
-	return append(dst, text...)
 }

@@ -104,6 +104,30 @@ func (b *detailBlocks) keep(sl *slot, text []byte, bound int64, slots func(geo.R
 	sl.details.Store(uint64(b.write(text)))
 }
 
+// keepIfRoom is keep without eviction. It reports whether there was room.
+func (b *detailBlocks) keepIfRoom(sl *slot, text []byte, bound int64) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if !b.fits(len(text)) {
+		need := max(blockSize(bound), len(text))
+		if b.bytes.Load()+int64(need) > bound {
+			return false
+		}
+		b.grow(need)
+	}
+	sl.details.Store(uint64(b.write(text)))
+	return true
+}
+
+// handOver gives a store's details to its new slot. It rewrites their ref, so the state must not be in service yet.
+func (b *detailBlocks) handOver(from, to *slot, ref geo.Ref) {
+	if p := from.details.Load(); p != 0 {
+		w := b.window.Load()
+		binary.LittleEndian.PutUint32(w.blocks[p>>placeBits-w.first][p%maxBlock+detailsRef:], uint32(ref))
+		to.details.Store(p)
+	}
+}
+
 // fits reports whether the newest block has room. The caller holds mu, as for all methods below.
 func (b *detailBlocks) fits(n int) bool {
 	w := b.window.Load()

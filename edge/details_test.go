@@ -133,7 +133,7 @@ func TestDetailsGoWithTheirRev(t *testing.T) {
 		t.Errorf("the details are %q", st.detailsFor(sl, rec))
 	}
 	sl, rec, _ := st.find("a")
-	late := encodeDetails(&old.Store, 1, 0) // from a read that saw the record before it changed
+	late := encodeDetails(nil, &old.Store, 1, 0) // from a read that saw the record before it changed
 	if st.details.keep(sl, late, roomy, st.slot); st.detailsFor(sl, rec) != "" {
 		t.Error("details of an older rev are shown")
 	}

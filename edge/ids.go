@@ -66,3 +66,13 @@ func (t *idTable) resize(n int) {
 		}
 	}
 }
+
+// renumber replaces each ref by moved[ref], and gives back spare room.
+func (t *idTable) renumber(moved []geo.Ref) {
+	t.resize(t.used)
+	for i, e := range t.entries {
+		if e.next != 0 {
+			t.entries[i].next = uint32(moved[e.next-1]) + 1
+		}
+	}
+}

@@ -22,6 +22,9 @@ func TestMutants(t *testing.T) {
 			"err != nil || mutated || match == nil", "TestRacingWriters", "[200 200"),
 		mutant("refused bodies stay unread", "edge/body_linger.go", "r.ProtoMajor == 1",
 			"!mutated && r.ProtoMajor == 1", "TestRefusalReachesASender", "the sender to"),
+		mutant("preloaded details keep their old slot", "edge/catalog_arrange.go", "(from, to, geo.Ref(i))",
+			"(from, to, map[bool]geo.Ref{true: o.ref, false: geo.Ref(i)}[mutated])",
+			"TestPreloadedDetailsAreBoundedAndEvicted", "points to an evicted block"),
 		mutant("searches miss changes", "edge/catalog.go", "words != nil", "words != nil && !mutated",
 			"TestTextSearch", `"tea" finds`),
 	})

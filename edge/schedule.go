@@ -1,6 +1,7 @@
 package edge
 
 import (
+	"encoding/binary"
 	"fmt"
 	"math"
 	"strings"
@@ -182,12 +183,16 @@ func appendInstant(b []byte, t time.Time) []byte {
 // internAttrs returns a store's attributes for searches. Stores with equal attributes share them.
 func (s *state) internAttrs(store *shortline.Store) *attrs {
 	zone, _ := almanac.ZoneOf(store)
-	key := fmt.Sprintf("%s\x00%s\x00%s\x00%v\x00%s",
-		store.Brand, store.Hours, zone, store.ServiceS, strings.Join(store.Tags, "\x00"))
-	a := s.attrs[key]
+	key := binary.LittleEndian.AppendUint64(make([]byte, 0, 256), math.Float64bits(store.ServiceS))
+	for _, texts := range [...][]string{{store.Brand, store.Hours, zone}, store.Tags} {
+		for _, text := range texts {
+			key = append(append(key, text...), 0)
+		}
+	}
+	a := s.attrs[string(key)]
 	if a == nil {
 		a = s.newAttrs(store, zone, nil, "")
-		s.attrs[key] = a
+		s.attrs[string(key)] = a
 	}
 	if a.schedule == nil || !a.schedule.hours.AsksAlmanac() {
 		return a
@@ -196,17 +201,21 @@ func (s *state) internAttrs(store *shortline.Store) *attrs {
 	if calendar == nil {
 		return a
 	}
-	key += "\x01" + where
-	if a = s.attrs[key]; a == nil {
+	key = append(append(key, 1), where...)
+	if a = s.attrs[string(key)]; a == nil {
 		a = s.newAttrs(store, zone, calendar, where)
-		s.attrs[key] = a
+		s.attrs[string(key)] = a
 	}
 	return a
 }
 
 func (s *state) newAttrs(store *shortline.Store, zone string, calendar shortline.Almanac, where string) *attrs {
-	a := &attrs{brand: strings.ToLower(store.Brand), tags: store.Tags, serviceS: store.ServiceS,
+	// The texts are copied, or they would keep the store's whole JSON in memory.
+	a := &attrs{brand: strings.Clone(strings.ToLower(store.Brand)), serviceS: store.ServiceS,
 		schedule: s.internSchedule(store.Hours, zone, calendar, where)}
+	for _, tag := range store.Tags {
+		a.tags = append(a.tags, strings.Clone(tag))
+	}
 	if loc, err := shortline.LoadTimezone(zone); err == nil {
 		a.loc = loc
 	}
@@ -217,10 +226,11 @@ func (s *state) newAttrs(store *shortline.Store, zone string, calendar shortline
 func (s *state) internHours(text string) *shortline.Hours {
 	hours, ok := s.hours[text]
 	if !ok {
+		text = strings.Clone(text)
 		if parsed, err := shortline.ParseHours(text); err == nil && text != "" {
 			hours = parsed
 		}
-		s.hours[strings.Clone(text)] = hours
+		s.hours[text] = hours
 	}
 	return hours
 }

@@ -10,9 +10,10 @@ import (
 // usual is Go's default GOGC: collect when the heap has doubled since the last collection.
 const usual = 100
 
-// CollectEvery sets the minimum number of bytes allocated between garbage collections. By default, a busy program with
-// a small heap collects several times a second. Larger heaps keep Go's default. GOGC in the environment overrides this,
-// and GOMEMLIMIT still applies.
+// CollectEvery collects garbage only after at least so many bytes were allocated. By default, a program with a small
+// heap and many requests collects several times a second. A large heap keeps Go's default, unless most of it is
+// text. Text costs a collection nothing, so garbage then grows only to a third of the heap. GOGC in the environment
+// overrides this, and GOMEMLIMIT still holds.
 func CollectEvery(least uint64) {
 	if os.Getenv("GOGC") == "" {
 		(&collector{least: least, percent: usual}).watch()
@@ -42,21 +43,24 @@ func (c *collector) watch() {
 	runtime.AddCleanup(gone, func(c *collector) { c.watch() }, c)
 }
 
-// share returns GOGC for a heap with the given live bytes.
-func (c *collector) share(live uint64) int {
+// share is GOGC for a heap with so many bytes in use, of which a collection scans some.
+func (c *collector) share(live, scanned uint64) int {
 	percent := int(100 * c.least / live)
 	if c.always {
 		return max(10, percent)
+	}
+	if scanned < live/2 {
+		return max(usual/3, percent)
 	}
 	return max(usual, percent)
 }
 
 func (c *collector) adjust() {
-	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
+	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/scan/total:bytes"}}
 	metrics.Read(live)
 	percent := usual
-	if live[0].Value.Kind() == metrics.KindUint64 {
-		percent = c.share(max(1<<20, live[0].Value.Uint64()))
+	if live[0].Value.Kind() == metrics.KindUint64 && live[1].Value.Kind() == metrics.KindUint64 {
+		percent = c.share(max(1<<20, live[0].Value.Uint64()), live[1].Value.Uint64())
 	}
 	// Setting GOGC briefly stops the world, so ignore small differences.
 	if diff := percent - c.percent; diff > c.percent/8 || -diff > c.percent/8 || percent == usual && diff != 0 {

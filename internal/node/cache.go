@@ -89,3 +89,12 @@ func (v tappedView) Apply(changes []shortline.Change) {
 	v.apply(changes)
 	v.View.Apply(changes)
 }
+
+// preloadBytes is how much of the details cache a start fills. A start needs the most memory, so under a tight limit it
+// fills none.
+func preloadBytes(cache int, memoryLimit int64) int {
+	if int64(cache) > memoryLimit/4 {
+		return 0
+	}
+	return cache
+}

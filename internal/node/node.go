@@ -154,7 +154,8 @@ func (n *Node) Run(ctx context.Context) (err error) {
 
 // build makes the parts around the store.
 func (n *Node) build(ctx context.Context, inFlight int) error {
-	c, catalog := n.cfg, new(edge.Catalog)
+	c := n.cfg
+	catalog := &edge.Catalog{PreloadBytes: preloadBytes(c.Edge.DetailsBytes, debug.SetMemoryLimit(-1))}
 	public, err := c.PublicTLS.load(c.Data, n.log, n.registry)
 	if err != nil {
 		return err
