@@ -18,7 +18,7 @@ import (
 //
 //   - OpenStreetMap's "node/123" becomes node-123, and a base64 hash loses its trailing "=".
 //   - Otherwise accents are dropped, each run of other characters becomes a '-', and the result is cut to 48
-//     characters. A checksum of the original id follows, so "Store 12" is Store-12-97v9qj and "Store/12" is another
+//     characters. A checksum of the original id follows, so "Store 12" is Store-12-zaeefj and "Store/12" is another
 //     store. The checksum has 6 characters, or 12 if letters were lost.
 //
 // If a file has no ids, they are made in the same way from other fields, with a checksum of 12 characters.

@@ -16,6 +16,7 @@ type ndjsonSource struct {
 	*lines
 	objects jsonObjects
 	keepRaw bool
+	hours   map[string]reading // hours that were validated
 
 	skipped bool // the first line is over-long, was reported, and is still to be skipped
 	begun   bool // a line of valid JSON was seen
@@ -66,7 +67,7 @@ func (s *ndjsonSource) row(line int, b []byte) (Row, error) {
 		}
 	}
 	if err == nil {
-		err = store.Validate()
+		err = s.validate(store)
 	}
 	var invalid *shortline.InvalidError
 	if errors.As(err, &invalid) {
@@ -80,4 +81,13 @@ func (s *ndjsonSource) row(line int, b []byte) (Row, error) {
 		return Row{}, rowFault(line, "%v", err)
 	}
 	return Row{Line: line, Store: store}, nil
+}
+
+// validate is Store.Validate, but parses the same hours only once.
+func (s *ndjsonSource) validate(store shortline.Store) error {
+	check := func() (string, string) { return checkedHours(store.Hours, nil) }
+	if _, fault := remembered(&s.hours, store.Hours, check); fault == "" {
+		store.Hours = ""
+	}
+	return store.Validate()
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -38,10 +39,12 @@ type sentRow struct {
 // add appends a row. If again is set, it removes an earlier row of the same store, because only the last counts.
 // replaced reports whether there was one.
 func (c *chunk) add(row *storefile.Row, again bool) (replaced bool, err error) {
-	id := string(row.Store.ID)
-	if i := slices.IndexFunc(c.rows, func(r sentRow) bool { return again && r.id == id }); i >= 0 {
-		c.remove(i)
-		replaced = true
+	id := strings.Clone(string(row.Store.ID)) // or it may keep the whole row in memory
+	if again {
+		if i := slices.IndexFunc(c.rows, func(r sentRow) bool { return r.id == id }); i >= 0 {
+			c.remove(i)
+			replaced = true
+		}
 	}
 	c.rows = append(c.rows, sentRow{start: len(c.body), line: row.Line, id: id, raw: row.Raw})
 	c.body, err = storefile.AppendNDJSON(c.body, &row.Store)
@@ -123,33 +126,27 @@ func (im *importer) run(ctx context.Context) error {
 
 // readChunks cuts the rows into chunks and gives them to send. A strict import sends what came before the bad row.
 func (im *importer) readChunks(ctx context.Context, send func(*chunk)) error {
-	c := &chunk{}
-	flush := func() {
-		if len(c.rows) > 0 {
-			send(c)
-			c = &chunk{body: make([]byte, 0, len(c.body)+4096)}
-		}
-	}
+	open := openChunks{send: send, inOrder: im.strict}
 	for ctx.Err() == nil {
 		row, err := im.rows.Next()
 		var bad *storefile.RowError
 		switch {
 		case errors.Is(err, io.EOF):
-			flush()
-			return nil
+			open.flush()
+			return ctx.Err() // rows were dropped if it ended meanwhile
 		case errors.As(err, &bad):
 			im.at(bad.Line)
 			if im.strict {
-				flush()
+				open.flush()
 				return errStrict{bad}
 			}
 			if err := im.reject(bad); err != nil {
-				flush()
+				open.flush()
 				return err
 			}
 			continue
 		case err != nil:
-			flush()
+			open.flush()
 			if line := im.so().line; line > 0 {
 				err = fmt.Errorf("after line %d: %w", line, err)
 			}
@@ -160,11 +157,12 @@ func (im *importer) readChunks(ctx context.Context, send func(*chunk)) error {
 		im.good++
 		first := im.survey.Add(row)
 		if first != 0 && im.strict {
-			flush()
+			open.flush()
 			fault := shortline.FieldError{Field: "id", Detail: fmt.Sprintf("line %d has the same one", first)}
 			bad := storefile.RowError{Line: row.Line, ID: string(row.Store.ID), Faults: []shortline.FieldError{fault}}
 			return errStrict{&bad}
 		}
+		c := open.chunkOf(string(row.Store.ID))
 		replaced, err := c.add(&row, first != 0)
 		if err != nil {
 			return fmt.Errorf("line %d: %w", row.Line, err)
@@ -172,9 +170,7 @@ func (im *importer) readChunks(ctx context.Context, send func(*chunk)) error {
 		if replaced {
 			im.replaced()
 		}
-		if len(c.rows) == chunkRows || len(c.body) > chunkBytes {
-			flush()
-		}
+		open.sendIfFull(c)
 	}
 	return ctx.Err()
 }
