@@ -16,7 +16,7 @@ const (
 	// AfterAbort is how long an aborted operation bars automatic failover.
 	AfterAbort = time.Minute
 	// maxHolders bounds Lease.Holders. Beyond it, the holder with the oldest renewal is dropped, and the controller
-	// waits for it by time alone.
+	// no longer waits for it. So a region must not run more nodes than this.
 	maxHolders = 256
 )
 

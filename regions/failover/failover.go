@@ -164,7 +164,17 @@ func (c *Controller) Run(ctx context.Context) error {
 		case <-tick.C:
 		case <-changed:
 		case <-c.kick:
+		case <-c.leaseEnds():
 		}
+	}
+	return nil
+}
+
+// leaseEnds fires when a dead primary can first be suspected, so that a failover does not wait for the next probe. It
+// is nil if that moment has passed.
+func (c *Controller) leaseEnds() <-chan time.Time {
+	if rest := c.cfg.Policy.SuspectGone - c.deps.Control.Renewed(""); rest > 0 {
+		return time.After(rest)
 	}
 	return nil
 }

@@ -13,6 +13,11 @@ func TestMutantsOfSource(t *testing.T) {
 	}
 	mutants.Check(t, []mutants.Mutant{
 		{
+			Name:  "a failover waits for the next probe",
+			Edits: edit("regions/failover/failover.go", `Renewed(""); rest > 0`, `Renewed(""); rest > 0 && !mutated`),
+			Tests: map[string]string{"TestFailoverDoesNotWaitForAProbe": "the failover began"},
+		},
+		{
 			Name:  "one region holds up the others",
 			Edits: edit("regions/decide.go", "first.Else = moves[1:]", "if !mutated { first.Else = moves[1:] }"),
 			Tests: map[string]string{"TestASickStandbyHoldsUpNobody": "there is no primary in the end"},

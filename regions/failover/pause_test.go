@@ -36,3 +36,23 @@ func TestHistoryTellsTheWholePause(t *testing.T) {
 		})
 	}
 }
+
+// The clock is simulated, so the times are exact.
+func TestFailoverDoesNotWaitForAProbe(t *testing.T) {
+	want := regions.Policy{}.WithDefaults().SuspectGone
+	for delay := time.Duration(0); delay < time.Second; delay += 310 * time.Millisecond {
+		f := fault{begin: later(delay, region("a", die)), mend: func(*world) {}, mendIn: 5 * time.Second}
+		f.cfg.refuses = true
+		var took time.Duration
+		for _, e := range play(t, f, 0, false, controllerDies).state.History {
+			for _, m := range e.Steps {
+				if m.Step == regions.StepIntent {
+					took = time.Duration(m.TookMS * float64(time.Millisecond))
+				}
+			}
+		}
+		if (took - want).Abs() > 10*time.Millisecond {
+			t.Errorf("the failover began %v after the last renewal, want %v", took, want)
+		}
+	}
+}

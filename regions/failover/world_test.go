@@ -54,6 +54,8 @@ type world struct {
 }
 
 type worldConfig struct {
+	refuses bool // a dead region refuses connections, because its machines still run
+
 	regions   []regions.ID
 	witness   bool
 	slow      map[regions.ID]time.Duration // how far a standby is behind
@@ -716,6 +718,11 @@ func (r *remote) call(
 		for w.rest(2 * time.Millisecond) {
 			w.mu.Lock()
 			d := w.dbs[r.id]
+			if w.cfg.refuses && !w.alive[r.id] {
+				w.mu.Unlock()
+				done <- result{err: regions.ErrGone}
+				return
+			}
 			if !w.reachesLocked(r.i.id, r.id) || w.deaf[r.id] {
 				w.mu.Unlock()
 				return // no answer ever
