@@ -23,9 +23,9 @@ const (
 )
 
 const (
-	perf     = "docs/performance.md, "
-	live     = "docs/live.md, Measured (on a busy machine)"
-	sizes    = perf + "Sizes in the database and in Redis"
+	bench    = "go run ./bench -parts "
+	live     = bench + "live (on a busy machine)"
+	sizes    = "docs/performance.md, Sizes"
 	estimate = "an estimate, not measured"
 )
 
@@ -43,8 +43,8 @@ func Figures() []Figure {
 
 		{"read_cpu", 30.1e-6, "s",
 			"CPU of a node for a nearby search by HTTP, nearest 5 within 5 km of 1,000,000 stores",
-			perf + "HTTP nearby", Measured},
-		{"read_bytes", 1851, "B", "its answer", perf + "HTTP nearby", Measured},
+			bench + "http", Measured},
+		{"read_bytes", 1851, "B", "its answer", bench + "http", Measured},
 		{"header_bytes", 600, "B", "headers of HTTP, TLS and TCP that go with an answer", estimate, Estimated},
 		{"message_cpu", 23.2e-6, "s", "CPU of a node for a live message to one client", live, Measured},
 		{"message_bytes", 176, "B", "a live message (110) with the headers of TLS, TCP and IP (66)",
@@ -54,12 +54,12 @@ func Figures() []Figure {
 		{"connection_bytes", 12.6 * 1024, "B",
 			"memory of a live connection: 7.9 KiB in the node, 4.7 KiB in the kernel", live, Measured},
 		{"write_cpu", 143e-6, "s", "CPU of a node for an update that comes alone by HTTP",
-			perf + "Sizes (on a busy machine; 16 µs each where 500 come in a request)", Measured},
+			bench + "writes (on a busy machine; 16 µs each where 500 come in a request)", Measured},
 		{"change_cpu", 6.5e-6, "s", "CPU of every node for a change from the feed",
-			perf + "Reads while updating", Measured},
-		{"store_bytes", 219, "B", "resident memory of a node for a store", perf + "Other targets", Measured},
+			bench + "updates", Measured},
+		{"store_bytes", 219, "B", "resident memory of a node for a store", bench + "index", Measured},
 		{"details_bytes", 350, "B", "memory of a node for a store's name and address",
-			perf + "How to read this", Measured},
+			sizes, Measured},
 		{"details_cache", 256 << 20, "B", "bound of these: --details-cache", "shortline serve --help", Constant},
 		{"node_base_bytes", 300 << 20, "B", "memory of a node's machine without stores and clients",
 			estimate, Estimated},
@@ -67,10 +67,11 @@ func Figures() []Figure {
 		{"commit_floor", 0.002, "s", "a transaction takes at least this long", "docs/architecture.md (a flush to disk)",
 			Estimated},
 		{"commit_batch", 500, "1", "updates in a transaction at most", "docs/architecture.md", Constant},
-		{"commit_lanes", 8, "1", "transactions under way at once: --commit-lanes", "shortline serve --help", Constant},
+		{"commit_lanes", 8, "1", "transactions under way at once: --commits-in-flight",
+			"shortline serve --help", Constant},
 		{"db_update_cpu", 69e-6, "s",
 			"CPU of PostgreSQL for an update: 2 cores / 29,186 a second, the client's share included",
-			perf + "Sizes (on a busy machine)", Measured},
+			"BenchmarkCommit in replication/postgres (on a busy machine)", Measured},
 		{"db_base", 2, "GiB", "memory of PostgreSQL and its machine beside the data", estimate, Estimated},
 		{"store_row", 418, "B", "a store in PostgreSQL, with indexes", sizes, Measured},
 		{"queue_row", 437, "B", "its queue, which changes all the time", sizes, Measured},

@@ -305,7 +305,7 @@ func (c *calculation) warn(in Input) {
 	}
 	if limit, peak := value("commit_limit"), value("updates_peak"); peak > limit/2 {
 		warn("%s updates a second at the busiest are more than half of the %s that fit through the round trip to a "+
-			"standby: raise --commit-lanes or choose a nearer standby", Number(peak), Number(limit))
+			"standby: raise --commits-in-flight or choose a nearer standby", Number(peak), Number(limit))
 	}
 	if v := value("db_volume"); c.prices.VolumeMaxGiB > 0 && v > c.prices.VolumeMaxGiB {
 		warn("a volume of %s GiB is more than the largest there is (%s GiB), and hourly history is never deleted by "+
