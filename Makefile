@@ -105,7 +105,8 @@ lint: ## check format, vet, staticcheck, go.mod, built files, Terraform, Helm, a
 	@if [ -n "$$CI" ] || scripts/setup vite 2>/dev/null; then \
 		scripts/setup vite && echo "==> the built client and console are what their sources give" && \
 		(cd edge/client/js && npm ci --silent && npm run --silent verify) && \
-		cd edge/console && npm ci --silent --no-audit --no-fund && npm run --silent check && npm run --silent verify && \
+		cd edge/console && npm ci --silent --no-audit --no-fund && npm run --silent check && \
+		npm run --silent verify && \
 		cd e2e && PLAYWRIGHT_SKIP_BROWSER_DOWNLOAD=1 npm ci --silent --no-audit --no-fund && npm run --silent check; \
 	else \
 		echo "==> no Node.js: not checked that the built client and console are what their sources give"; \
@@ -177,7 +178,9 @@ image: ## build the node's image with buildah, and run it; as root, takes minute
 	@scripts/setup go cc
 	@scripts/image-check
 
-bench: ## run Go benchmarks, then HTTP, Redis and PostGIS on the same stores (BENCH=regexp, BENCHTIME=, ARGS=)
+bench: ARGS = -parts index,engines,updates,http,writes,visibility,start,live,import,failover \
+	-failover-wan yes -failover-kinds kill:9
+bench: ## run Go benchmarks, then measure the targets beside Redis, PostGIS and Tile38 (BENCH=regexp, BENCHTIME=, ARGS=)
 	@scripts/setup go cc
 	@echo "==> go test -bench '$(BENCH)' $(BENCH_PKGS)"
 	@$(GO) test -run '^$$' -bench '$(BENCH)' -benchtime $(BENCHTIME) -benchmem -timeout 1h $(BENCH_PKGS)

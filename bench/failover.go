@@ -410,11 +410,14 @@ func (t *world) killLeader(c *regions.Cluster) (r failoverResult, err error) {
 	if err != nil {
 		return r, err
 	}
-	if n, err := t.await("the regions are at rest", func(n *regions.Cluster) bool {
+	n, err := t.await("the regions are at rest", func(n *regions.Cluster) bool {
 		return n.Complete && n.Operation == nil
-	}); err != nil || n.PrimaryEpoch != c.PrimaryEpoch {
-		return r, fmt.Errorf("the leader's death moved the primary from epoch %d to %d: %w",
-			c.PrimaryEpoch, n.PrimaryEpoch, errors.Join(err))
+	})
+	if err != nil {
+		return r, err
+	}
+	if n.PrimaryEpoch != c.PrimaryEpoch {
+		return r, fmt.Errorf("the leader's death moved the primary from epoch %d to %d", c.PrimaryEpoch, n.PrimaryEpoch)
 	}
 	return r, leader.Start(t.ctx)
 }

@@ -173,7 +173,7 @@ func (s *failoverSeries) met(p50, p99, most time.Duration) bool {
 	case "isolate":
 		return true // only late acknowledgements and saved writes count here
 	}
-	return p50 <= 4*time.Second && most <= 8*time.Second
+	return p50 <= 3*time.Second && most <= 8*time.Second
 }
 
 func seconds(d time.Duration) string { return fmt.Sprintf("%.2f s", d.Seconds()) }

@@ -7,9 +7,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"runtime"
 	"slices"
@@ -35,6 +35,8 @@ type httpResult struct {
 	nearby, canned side
 	cpuRatio       float64 // median over the rounds of nearby / canned
 	worst, least   float64
+	floor, tile38  time.Duration // CPU for a request; only the first variant has them
+	floorRatio     float64       // floor / canned
 	rateRatio      float64
 	misses         int // of the details cache during the rounds
 }
@@ -62,8 +64,7 @@ func (b *bench) measureHTTP(ctx context.Context) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
-	g := &generator{connections: b.connections}
-	g.wrk, _ = exec.LookPath("wrk")
+	g := newGenerator(b.connections)
 	b.http.generator = g.name()
 	b.say("HTTP: a node with %s stores is loading", thousands(b.stores))
 	nearby, words, err := serveSelf(ctx, "serve-nearby", "-stores", fmt.Sprint(b.stores))
@@ -76,11 +77,21 @@ func (b *bench) measureHTTP(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+	rival, err := b.startTile38(ctx, dir, index)
+	if err != nil {
+		return err
+	}
+	if rival != nil {
+		defer rival.stop()
+	}
 	for i, v := range variants {
 		t := &trial{bench: b, generator: g, nearby: nearby, addr: words[0], admin: words[1], query: v.query,
 			urls: filepath.Join(dir, fmt.Sprintf("urls-%d", i)), body: filepath.Join(dir, fmt.Sprintf("body-%d", i))}
 		if i != 2 { // the index cannot check which stores are open now
 			t.index = index
+		}
+		if t.withFloor = i == 0; t.withFloor {
+			t.tile38 = rival
 		}
 		r, err := t.run(ctx)
 		if err != nil {
@@ -96,6 +107,8 @@ func (b *bench) measureHTTP(ctx context.Context) (err error) {
 type trial struct {
 	*bench
 	generator  *generator
+	withFloor  bool
+	tile38     *tile38 // may be nil
 	nearby     *process
 	addr       string
 	admin      string // address of its admin port
@@ -105,68 +118,97 @@ type trial struct {
 }
 
 func (t *trial) run(ctx context.Context) (httpResult, error) {
-	var r httpResult
-	b := t.bench
 	body, err := t.prepare(ctx)
 	if err != nil {
-		return r, err
+		return httpResult{}, err
 	}
-	r.bytes = len(body)
-	canned, words, err := serveSelf(ctx, "serve-canned", "-body", t.body)
+	missesBefore, err := t.misses(ctx)
 	if err != nil {
-		return r, err
+		return httpResult{}, err
 	}
-	defer canned.stop()
-	var n, c []side
-	missesBefore := 0
-	for round := -1; round < b.rounds; round++ {
-		turn := b.turn
-		if round < 0 { // warm up
-			turn = time.Second
-		}
-		one, err := t.measure(ctx, t.nearby, t.addr, turn, round)
-		if err != nil {
-			return r, err
-		}
-		other, err := t.measure(ctx, canned, words[0], turn, round)
-		if err != nil {
-			return r, err
-		}
-		if round < 0 {
-			if missesBefore, err = t.misses(ctx); err != nil {
-				return r, err
-			}
-			continue
-		}
-		b.say("HTTP: %s: nearby %v CPU, %.0f/s; canned %v CPU, %.0f/s; ratio %.2f",
-			t.query, one.cpu, one.rate, other.cpu, other.rate, ratio(one.cpu, other.cpu))
-		n, c = append(n, one), append(c, other)
-	}
-	missesAfter, err := t.misses(ctx)
+	sides, err := t.turns(ctx)
 	if err != nil {
-		return r, err
+		return httpResult{}, err
 	}
-	r.misses = missesAfter - missesBefore
-	r.nearby, r.canned = medians(n), medians(c)
-	var cpu, rate []float64
+	misses, err := t.misses(ctx)
+	n, c := sides["nearby"], sides["canned"]
+	r := httpResult{bytes: len(body), misses: misses - missesBefore, nearby: medians(n), canned: medians(c)}
+	var cpu, rate, floor []float64
 	for i := range n {
 		cpu, rate = append(cpu, ratio(n[i].cpu, c[i].cpu)), append(rate, n[i].rate/c[i].rate)
 	}
 	r.cpuRatio, r.least, r.worst, r.rateRatio = median(cpu), slices.Min(cpu), slices.Max(cpu), median(rate)
-	return r, nil
+	for i, s := range sides["floor"] {
+		floor = append(floor, ratio(s.cpu, c[i].cpu))
+	}
+	if t.withFloor {
+		r.floor, r.floorRatio = medians(sides["floor"]).cpu, median(floor)
+	}
+	if t.tile38 != nil {
+		r.tile38 = medians(sides["Tile38"]).cpu
+	}
+	return r, err
+}
+
+// turns measures the servers in turns. It returns the rounds of each, by name.
+func (t *trial) turns(ctx context.Context) (map[string][]side, error) {
+	type measurer func(d time.Duration, seed int) (side, error)
+	overHTTP := func(p *process, addr string) measurer {
+		return func(d time.Duration, seed int) (side, error) { return t.measure(ctx, p, addr, d, seed) }
+	}
+	servers := map[string]measurer{"nearby": overHTTP(t.nearby, t.addr)}
+	searched := map[string]int{"canned": 0}
+	if t.withFloor {
+		searched["floor"] = t.stores
+	}
+	for name, stores := range searched {
+		p, words, err := serveSelf(ctx, "serve-canned", "-body", t.body, "-search", fmt.Sprint(stores))
+		if err != nil {
+			return nil, err
+		}
+		defer p.stop()
+		servers[name] = overHTTP(p, words[0])
+	}
+	if t.tile38 != nil {
+		servers["Tile38"] = func(d time.Duration, _ int) (side, error) {
+			cpu, err := t.tile38.measure(ctx, t.near[:t.bench.urls], d)
+			return side{cpu: cpu}, err
+		}
+	}
+	sides := map[string][]side{}
+	for round := -1; round < t.rounds; round++ { // the first round warms up
+		for _, name := range slices.Sorted(maps.Keys(servers)) {
+			s, err := servers[name](t.turn, round)
+			if err != nil {
+				return nil, fmt.Errorf("%s: %w", name, err)
+			}
+			if round >= 0 {
+				t.say("HTTP: %s: %s takes %s of CPU", t.query, name, micros(s.cpu))
+				sides[name] = append(sides[name], s)
+			}
+		}
+	}
+	return sides, nil
+}
+
+// writeURLs writes the queries for the load generator.
+func (t *trial) writeURLs() error {
+	var text strings.Builder
+	for _, q := range t.near[:t.bench.urls] {
+		text.WriteString(path(q.at, t.query) + "\n")
+	}
+	return os.WriteFile(t.urls, []byte(text.String()), 0o600)
 }
 
 // prepare writes the file of queries and sends each query once, to warm the details cache. It checks the responses and
 // returns the one of median length.
 func (t *trial) prepare(ctx context.Context) ([]byte, error) {
 	qs := t.near[:t.bench.urls]
-	var text strings.Builder
 	bodies := make([][]byte, len(qs))
 	var group errgroup.Group
 	group.SetLimit(4)
 	for i, q := range qs {
 		p := path(q.at, t.query)
-		text.WriteString(p + "\n")
 		group.Go(func() (err error) {
 			if bodies[i], err = get(ctx, "http://"+t.addr+p); err != nil {
 				return err
@@ -184,7 +226,7 @@ func (t *trial) prepare(ctx context.Context) ([]byte, error) {
 	}
 	slices.SortFunc(bodies, func(a, b []byte) int { return cmp.Compare(len(a), len(b)) })
 	body := bodies[len(bodies)/2]
-	return body, errors.Join(os.WriteFile(t.urls, []byte(text.String()), 0o600), os.WriteFile(t.body, body, 0o600))
+	return body, errors.Join(t.writeURLs(), os.WriteFile(t.body, body, 0o600))
 }
 
 // misses returns the number of misses of the node's details cache.

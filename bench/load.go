@@ -54,6 +54,11 @@ type generator struct {
 	connections int
 }
 
+func newGenerator(connections int) *generator {
+	wrk, _ := exec.LookPath("wrk")
+	return &generator{wrk, connections}
+}
+
 func (g *generator) name() string {
 	if g.wrk == "" {
 		return "the generator built into this program, for want of wrk"

@@ -87,7 +87,6 @@ func describeMachine() machine {
 	if load, err := os.ReadFile("/proc/loadavg"); err == nil {
 		m.add("load average when the run began: " + strings.Fields(string(load))[0])
 	}
-	m.add("date: " + time.Now().UTC().Format("2006-01-02"))
 	return m
 }
 

@@ -71,7 +71,7 @@ type config struct {
 
 // parts are the values that -parts accepts, in the order in which they run.
 var parts = []string{"index", "engines", "updates", "http", "writes", "visibility", "start", "live", "import", "tills",
-	"truth", "held", "failover", "soak"}
+	"truth", "held", "failover", "soak", "tests"}
 
 func parseFlags(args []string, stderr io.Writer) (*config, error) {
 	c := &config{updateTurn: time.Second}
@@ -83,7 +83,7 @@ func parseFlags(args []string, stderr io.Writer) (*config, error) {
 	f.BoolVar(&c.huge, "huge", false, "measure the index with 10,000,000 stores too; takes about 4 GB and two minutes")
 	list := f.String("parts", strings.Join(parts[:slices.Index(parts, "import")], ","), "which `parts` to run; "+
 		"the others are import, tills, truth, which simulates a town for a minute, held, which takes 15 minutes, "+
-		"and failover and soak, which take half an hour each")
+		"and failover, soak and tests (it times make test), which take up to half an hour each")
 	f.StringVar(&c.output, "o", "", "`file` whose generated part is replaced, such as docs/performance.md")
 	f.IntVar(&c.rounds, "rounds", 5, "HTTP: how many times each server is measured, in turns")
 	f.DurationVar(&c.turn, "turn", 5*time.Second, "HTTP: how long one measurement takes")
@@ -193,6 +193,11 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) error {
 	if c.output == "" {
 		return nil
 	}
+	if old, _ := os.ReadFile(c.output); bytes.Contains(old, []byte(summaryMarker)) { // splice reports a failed read
+		text.Reset()
+		b.writeRun(&text)
+		b.writeTargets(&text)
+	}
 	page, err := splice(c.output, text.Bytes())
 	if err != nil {
 		return err
@@ -226,6 +231,8 @@ type bench struct {
 	starts  []startResult
 
 	free, held heldResult
+	imported   importResults
+	tests      timed
 
 	few       *dataset // for the part "failover"
 	failovers []*failoverSeries
@@ -243,7 +250,7 @@ func (b *bench) wants(part string) bool { return slices.Contains(b.parts, part) 
 func (b *bench) measure(ctx context.Context) (err error) {
 	b.machine = describeMachine()
 	if slices.ContainsFunc(b.parts, func(p string) bool {
-		return !slices.Contains([]string{"writes", "tills", "truth", "held", "failover", "soak"}, p)
+		return !slices.Contains([]string{"writes", "tills", "truth", "held", "failover", "soak", "tests"}, p)
 	}) { // those parts have their own stores
 		b.say("inventing %s stores", thousands(b.stores))
 		if b.data, err = newDataset(b.stores); err != nil {
@@ -257,7 +264,8 @@ func (b *bench) measure(ctx context.Context) (err error) {
 	}{{"index", b.measureIndex}, {"engines", b.measureEngines}, {"updates", b.measureUpdates}, {"http", b.measureHTTP},
 		{"writes", b.measureWrites}, {"visibility", b.measureVisibility}, {"start", b.measureStart},
 		{"live", b.measureLive}, {"import", b.measureImport}, {"tills", b.measureTills}, {"truth", b.measureTruth},
-		{"held", b.measureHeld}, {"failover", b.measureFailover}, {"soak", b.measureSoak}} {
+		{"held", b.measureHeld}, {"failover", b.measureFailover}, {"soak", b.measureSoak},
+		{"tests", b.measureTests}} {
 		if !b.wants(part.name) {
 			continue
 		}

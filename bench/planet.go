@@ -37,10 +37,17 @@ type visibleResult struct {
 
 // startResult is a node's start on a database with stores.
 type startResult struct {
-	stores int
-	ready  time.Duration // from the start of the process to its ready line
-	live   float64       // heap bytes per store after a collection
-	bytes  float64       // resident memory per store, minus that of an empty node
+	ready      time.Duration // from the start of the process to its ready line
+	peak, rest float64       // resident bytes: the most during the start, and at its end
+}
+
+const startRuns = 3
+
+// started measures a node that has just become ready.
+func (b *bench) started(pid int, began time.Time) startResult {
+	r := startResult{time.Since(began), statusBytes(pid, "VmHWM"), residentBytes(pid)}
+	b.say("start: ready after %s; %.0f MiB at most, %.0f MiB at rest", seconds(r.ready), r.peak/(1<<20), r.rest/(1<<20))
+	return r
 }
 
 // buildProgram builds the shortline binary into a folder that the caller removes.
@@ -221,7 +228,6 @@ func (b *bench) measureStart(ctx context.Context) error {
 	o := planet.Options{Regions: []regions.ID{"us-east"}, Nodes: 1, NoFsync: true}
 	return b.withPlanet(ctx, o, func(p *planet.Planet) error {
 		node, db := p.Nodes()[0], p.Regions()[0].Postgres
-		empty := residentBytes(node.PID())
 		if err := node.Stop(); err != nil {
 			return err
 		}
@@ -229,26 +235,15 @@ func (b *bench) measureStart(ctx context.Context) error {
 		if err := b.load(ctx, db); err != nil {
 			return err
 		}
-		for range 2 {
-			b.say("start: starting the node")
+		if _, err := db.Rows(ctx, "shortline", "VACUUM ANALYZE"); err != nil { // or autovacuum runs beside the start
+			return err
+		}
+		for range startRuns {
 			began := time.Now()
 			if err := node.Start(ctx); err != nil {
 				return err
 			}
-			res := startResult{stores: b.stores, ready: time.Since(began)}
-			text, err := collected(ctx, node.Admin())
-			if err != nil {
-				return err
-			}
-			heap, err := metric(text, "go_memstats_heap_alloc_bytes")
-			if err != nil {
-				return err
-			}
-			res.live = heap / float64(b.stores)
-			res.bytes = (residentBytes(node.PID()) - empty) / float64(b.stores)
-			b.say("start: ready after %v, %.0f bytes a store live, %.0f resident",
-				res.ready.Round(time.Millisecond), res.live, res.bytes)
-			b.starts = append(b.starts, res)
+			b.starts = append(b.starts, b.started(node.PID(), began))
 			if err := node.Stop(); err != nil {
 				return err
 			}
@@ -309,8 +304,10 @@ func metric(text, name string) (n float64, err error) {
 }
 
 // residentBytes returns a process's resident memory, or 0 if it is unknown.
-func residentBytes(pid int) float64 {
-	kib, _ := strconv.ParseFloat(strings.TrimSuffix(field(fmt.Sprintf("/proc/%d/status", pid), "VmRSS"), " kB"), 64)
+func residentBytes(pid int) float64 { return statusBytes(pid, "VmRSS") }
+
+func statusBytes(pid int, name string) float64 {
+	kib, _ := strconv.ParseFloat(strings.TrimSuffix(field(fmt.Sprintf("/proc/%d/status", pid), name), " kB"), 64)
 	return kib * 1024
 }
 
@@ -333,19 +330,6 @@ func (b *bench) writePlanet(w io.Writer) {
 	}
 	b.writeSeen(p)
 	b.writeQuorum(p)
-	if len(b.starts) > 0 {
-		p.text("### Start of a node")
-		p.text("From the start of the process to its ready line, with all stores in PostgreSQL on the same machine; " +
-			"live: the heap after a collection; resident: memory of the process right after the start, " +
-			"less that of a node without stores, with garbage that is still to be collected. " +
-			"At most 15 s and 250 live bytes at a million.")
-		p.head("stores", "ready after", "live bytes a store", "resident", "")
-		for _, r := range b.starts {
-			p.row(thousands(r.stores), fmt.Sprintf("%.1f s", r.ready.Seconds()), fmt.Sprintf("%.0f", r.live),
-				fmt.Sprintf("%.0f", r.bytes), met(r.ready <= 15*time.Second && r.live <= 250))
-		}
-		p.line("")
-	}
 }
 
 func quantiles(all []time.Duration) string {

@@ -20,6 +20,9 @@ const (
 	endMarker = "<!-- bench: end -->"
 )
 
+// A page with this line gets only the table of targets.
+const summaryMarker = "<!-- bench: summary only -->"
+
 // splice returns the page with its generated part replaced. The page must have both markers.
 func splice(file string, text []byte) ([]byte, error) {
 	page, err := os.ReadFile(file)
@@ -50,6 +53,7 @@ func (b *bench) write(w io.Writer) {
 	b.writeHeld(w)
 	b.writeFailover(w)
 	b.writeSoak(w)
+	b.writeTargets(w)
 }
 
 func (b *bench) writeRun(w io.Writer) {
@@ -230,11 +234,6 @@ func (b *bench) writeHTTP(w io.Writer) {
 	p.text("Misses of the details cache during the rounds: %s. Median answers; the canned server sends one of just "+
 		"that size. The stores of up to 2,000 answers of each of the first two kinds were compared with the index, "+
 		"and a difference would have ended the run.", thousands(misses))
-	if b.stores >= 1_000_000 {
-		p.line("Target: nearest 5 costs at most 1.8 times the CPU of the canned answer: %s.",
-			met(b.http.rows[0].cpuRatio <= 1.8))
-	}
-	p.line("")
 }
 
 // printer writes markdown to a buffer, which does not fail.

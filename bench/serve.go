@@ -26,6 +26,8 @@ import (
 func serveCanned(ctx context.Context, args []string, stdout io.Writer) error {
 	f := flag.NewFlagSet("serve-canned", flag.ContinueOnError)
 	file := f.String("body", "", "file with the answer")
+	stores := f.Int("search", 0, "search among so many stores before each answer")
+	dsn := f.String("commit", "", "commit each report to this PostgreSQL database")
 	if err := f.Parse(args); err != nil {
 		return err
 	}
@@ -39,19 +41,30 @@ func serveCanned(ctx context.Context, args []string, stdout io.Writer) error {
 		c.Response().Header().Set(echo.HeaderContentLength, length) // avoids the cost of chunking a long response
 		return c.JSONBlob(http.StatusOK, body)
 	}
-	e.GET("/v1/nearby", answer)
+	nearby, report := answer, answer
+	group, ctx := errgroup.WithContext(ctx)
+	if *dsn != "" {
+		if report, err = committing(ctx, group, *dsn, answer); err != nil {
+			return err
+		}
+	}
+	if *stores > 0 {
+		if nearby, err = searching(*stores, answer); err != nil {
+			return err
+		}
+	}
+	e.GET("/v1/nearby", nearby)
 	e.POST("/v1/stores/:id/queue", func(c echo.Context) error {
 		if _, err := io.Copy(io.Discard, c.Request().Body); err != nil {
 			return err
 		}
-		return answer(c)
+		return report(c)
 	})
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		return err
 	}
 	server := &http.Server{Handler: e}
-	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error {
 		if err := server.Serve(l); !errors.Is(err, http.ErrServerClosed) {
 			return err
@@ -81,7 +94,7 @@ func serveNearby(ctx context.Context, args []string, stdout io.Writer) error {
 		return err
 	}
 	now := time.Now()
-	catalog := new(edge.Catalog)
+	catalog := &edge.Catalog{PreloadBytes: detailsBytes(data)}
 	view := catalog.Begin()
 	data.fill(view, now)
 	catalog.Install(view)
@@ -108,10 +121,12 @@ func serveNearby(ctx context.Context, args []string, stdout io.Writer) error {
 	return group.Wait()
 }
 
+// detailsBytes is a details cache that holds every store.
+func detailsBytes(data *dataset) int { return max(64<<20, 768*len(data.points)) }
+
 // newServer wires the real handler to the invented stores.
 func newServer(catalog *edge.Catalog, source *source, log *slog.Logger) (*edge.Server, error) {
-	const perStore = 768 // bytes; more than any store takes in the cache
-	return edge.New(edge.Config{DetailsBytes: max(64<<20, len(source.data.points)*perStore)},
+	return edge.New(edge.Config{DetailsBytes: detailsBytes(source.data)},
 		edge.Deps{Catalog: catalog, Feed: source, Writer: source, Details: source, Log: log})
 }
 

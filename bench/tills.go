@@ -52,8 +52,7 @@ func (b *bench) measureTills(ctx context.Context) error {
 	var nodes [2]tillNode
 	for i := range nodes {
 		data := filepath.Join(dir, fmt.Sprint("data-", i))
-		node, api, err := serveProgram(ctx,
-			exec.Command(program, "serve", "--data", data, "--listen", "127.0.0.1:0", "--admin-listen", "127.0.0.1:0"))
+		node, api, err := serveFolder(ctx, program, data)
 		if err != nil {
 			return err
 		}

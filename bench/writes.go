@@ -25,10 +25,11 @@ const writeStores = 10_000
 
 // writeResults holds rates of queue updates per second.
 type writeResults struct {
-	skipped string // why nothing was measured
-	rounds  []writeRound
-	flush   time.Duration // the disk's time for one flush
-	flushes []flushRound  // one for each of flushDelays
+	skipped   string // why nothing was measured
+	rounds    []writeRound
+	flush     time.Duration // the disk's time for one flush
+	reference referenceRound
+	flushes   []flushRound // one for each of flushDelays
 }
 
 // writeRound holds figures that were measured within seconds of each other.
@@ -222,11 +223,9 @@ func writeStore(i int) shortline.Store {
 }
 
 // rival runs pgbench and returns transactions per second. The node is paused meanwhile, or it would read the writes.
-func (r *writesRig) rival(ctx context.Context, clients int, d time.Duration) (float64, error) {
-	if err := syscall.Kill(r.node.PID, syscall.SIGSTOP); err != nil {
-		return 0, err
-	}
-	defer func() { _ = syscall.Kill(r.node.PID, syscall.SIGCONT) }()
+func (r *writesRig) rival(ctx context.Context, clients int, d time.Duration) (_ float64, err error) {
+	resume := r.suspendNode()
+	defer func() { err = errors.Join(err, resume()) }()
 	conn := strings.Replace(r.database.DSN("shortline", "shortline"), "postgres://", "postgresql://", 1)
 	seconds := int((d + time.Second - 1) / time.Second)
 	cmd := exec.CommandContext(ctx, r.pgbench, "-n", "-M", "prepared", "-c", fmt.Sprint(clients),
@@ -241,6 +240,12 @@ func (r *writesRig) rival(ctx context.Context, clients int, d time.Duration) (fl
 		return 0, fmt.Errorf("pgbench printed no rate:\n%s", out)
 	}
 	return tps, nil
+}
+
+// suspendNode stops the node's process until resume is called. resume returns the errors of both steps.
+func (r *writesRig) suspendNode() (resume func() error) {
+	err := syscall.Kill(r.node.PID, syscall.SIGSTOP)
+	return func() error { return errors.Join(err, syscall.Kill(r.node.PID, syscall.SIGCONT)) }
 }
 
 // writeLoad writes through the API for the duration d. pause is the mean time between a response and the client's next

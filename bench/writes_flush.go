@@ -51,11 +51,8 @@ func (r *writesRig) slowFlushes(ctx context.Context, b *bench) (err error) {
 		return err
 	}
 	for _, delay := range flushDelays {
-		for _, sql := range []string{fmt.Sprintf("ALTER SYSTEM SET commit_delay = %d", delay.Microseconds()),
-			"ALTER SYSTEM SET commit_siblings = 0", "SELECT pg_reload_conf()"} {
-			if err := r.database.Exec(ctx, "postgres", sql); err != nil {
-				return err
-			}
+		if err := r.delayFlushes(ctx, delay); err != nil {
+			return err
 		}
 		var round flushRound
 		if round.rival, err = r.rival(ctx, 1, b.turn); err != nil {
@@ -72,7 +69,54 @@ func (r *writesRig) slowFlushes(ctx context.Context, b *bench) (err error) {
 			delay, round.rival, round.nodes[0], round.nodes[1])
 		b.writes.flushes = append(b.writes.flushes, round)
 	}
+	b.writes.reference, err = r.atReferenceFlush(ctx, b)
+	return err
+}
+
+func (r *writesRig) delayFlushes(ctx context.Context, delay time.Duration) error {
+	for _, sql := range []string{fmt.Sprintf("ALTER SYSTEM SET commit_delay = %d", delay.Microseconds()),
+		"ALTER SYSTEM SET commit_siblings = 0", "SELECT pg_reload_conf()"} {
+		if err := r.database.Exec(ctx, "postgres", sql); err != nil {
+			return err
+		}
+	}
 	return nil
+}
+
+// referenceFlush is the flush time for which the target is set. Faster disks are slowed down to it.
+const referenceFlush = 240 * time.Microsecond
+
+// referenceRound has median rates at referenceFlush, or at the disk's own flush time if that is longer.
+type referenceRound struct {
+	flush              time.Duration
+	rival, node, floor float64
+}
+
+// atReferenceFlush measures one pgbench connection, the node and its floor in turns. The servers have 64 clients.
+func (r *writesRig) atReferenceFlush(ctx context.Context, b *bench) (referenceRound, error) {
+	flush := max(b.writes.flush, referenceFlush)
+	if err := errors.Join(r.delayFlushes(ctx, flush-b.writes.flush),
+		r.database.Exec(ctx, "postgres", "CREATE DATABASE floor OWNER shortline")); err != nil {
+		return referenceRound{}, err
+	}
+	bare, addr, err := serveSelf(ctx, "serve-canned", "-body", filepath.Join(r.dir, "answer.json"),
+		"-commit", r.database.DSN("shortline", "floor"))
+	if err != nil {
+		return referenceRound{}, err
+	}
+	defer bare.stop()
+	var rivals, nodes, floors []float64
+	for round := range b.rounds + 1 { // the first round warms up
+		rival, err := r.rival(ctx, 1, b.turn)
+		node, errNode := writeLoad(ctx, r.api, r.key, writeLoads[0].clients, 1, 0, b.turn, round)
+		resume := r.suspendNode()
+		floor, errFloor := writeLoad(ctx, "http://"+addr[0], r.key, writeLoads[0].clients, 1, 0, b.turn, round)
+		if err := errors.Join(err, errNode, errFloor, resume()); err != nil {
+			return referenceRound{}, err
+		}
+		rivals, nodes, floors = append(rivals, rival), append(nodes, node.rate()), append(floors, floor.rate())
+	}
+	return referenceRound{flush, median(rivals[1:]), median(nodes[1:]), median(floors[1:])}, nil
 }
 
 func (b *bench) writeFlushes(p printer) {
