@@ -138,10 +138,10 @@ func (b *bench) measureTests(ctx context.Context) error {
 	cmd.Stdout, cmd.Stderr = b.log, b.log
 	before, began := usageNow(), time.Now()
 	err := cmd.Run()
-	busy := usageNow().busy - before.busy
-	b.tests = timed{time.Since(began), busy / time.Duration(runtime.NumCPU())}
+	took, busy := time.Since(began), usageNow().busy-before.busy
 	if err != nil {
-		return fmt.Errorf("make test, after %v and %v of CPU time: %w", b.tests.took.Round(time.Second), busy, err)
+		return fmt.Errorf("make test, after %v and %v of CPU time: %w", took.Round(time.Second), busy, err)
 	}
+	b.tests = timed{took, busy / time.Duration(runtime.NumCPU())}
 	return nil
 }

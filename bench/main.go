@@ -183,6 +183,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) error {
 		}
 	}
 	if err := b.measure(ctx); err != nil {
+		b.writeTargets(stdout) // what the earlier parts have measured
 		return err
 	}
 	var text bytes.Buffer
