@@ -133,7 +133,7 @@ type timed struct{ took, floor time.Duration }
 // measureTests runs make test without cached results. No order of these tests can beat their CPU time divided among
 // all cores.
 func (b *bench) measureTests(ctx context.Context) error {
-	cmd := exec.CommandContext(ctx, "make", "test")
+	cmd := exec.CommandContext(ctx, "make", "test", "ARGS=") // not those of make bench
 	cmd.Env = append(os.Environ(), "GOFLAGS=-count=1 "+os.Getenv("GOFLAGS"))
 	cmd.Stdout, cmd.Stderr = b.log, b.log
 	before, began := usageNow(), time.Now()
