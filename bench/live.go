@@ -422,10 +422,10 @@ func (b *bench) writeLive(w io.Writer) {
 		return
 	}
 	n := b.liveConnections / liveProcesses * liveProcesses
-	p.text("One server process with %s WebSockets from %d other processes, each following %d of %s stores; "+
-		"%s updates a second, and then one store that a third of them follow, %d times a second. "+
-		"A message's age is from the moment of the change to that at which the client has it. Same clients, "+
-		"same messages, one server after the other.", thousands(n), liveProcesses, liveFollow, thousands(liveStores),
+	p.text("One server has %s WebSockets from %d other processes. Each follows %d of %s stores, which get %s updates "+
+		"a second. Then a third of them follow one hot store, which changes %d times a second. "+
+		"Latency counts from the change until the client has it. The servers take turns with the same load.",
+		thousands(n), liveProcesses, liveFollow, thousands(liveStores),
 		thousands(liveRate), liveHotRate)
 	p.head("server", "memory a connection, after the load", "goroutines a connection", "messages a second",
 		"server CPU-s a million messages", "p50 / p99", "hot store: messages a second", "CPU-s a million",
@@ -455,23 +455,22 @@ func (b *bench) writeLive(w io.Writer) {
 		due, sent := float64(b.liveConnections/liveProcesses/3*liveProcesses*liveHotRate),
 			float64(hot.messages)/hot.took.Seconds()
 		if sent < 0.95*due {
-			p.text("Of the hot store %s messages a second were due. Shortline sent %s, for which it took %.2f of a "+
-				"core: the clients had the rest of the machine, and what was not sent had been replaced by "+
-				"a newer value.",
+			p.text("The hot store caused %s messages a second. Shortline sent %s with %.2f of a core, "+
+				"while the clients used the rest. Newer values replaced the unsent ones.",
 				thousands(int(due)), thousands(int(sent)), hot.cpu.Seconds()/hot.took.Seconds())
 		}
 	}
 	if r := b.live.stall; r != nil {
-		p.text("%d clients more, each following %d stores, that read nothing: **%.1f KiB** of the server (heap and "+
-			"stacks after a collection) and **%.1f KiB** of the kernel's TCP each (both ends of the connection are on "+
-			"this machine); the age of the others' messages is p50 %s, p99 %s, before %s, %s. "+
-			"When they read again, %d of %s values were not the newest.", r.clients, stalledFollow, r.server/1024,
+		p.text("Another %d clients follow %d stores each and stop reading. Each costs the server **%.1f KiB** of heap "+
+			"and stack, and the kernel **%.1f KiB** for both ends. The others' latency is p50 %s and p99 %s, "+
+			"against %s and %s without them. When they read again, %d of %s values were stale.", r.clients,
+			stalledFollow, r.server/1024,
 			r.kernel/1024, millis(r.while.p50), millis(r.while.p99), millis(r.before.p50), millis(r.before.p99),
 			r.wrong, thousands(r.of))
 	}
 	if r := b.live.drain; r != nil {
-		p.text("The server was stopped under load with another one to go to: **%s of %s connections moved in %.1f "+
-			"s**, %d lost, %d of %s final values wrong.",
+		p.text("The server was stopped under load: **%s of %s connections moved to another in %.1f s**. %d were lost, "+
+			"and %d of %s final values were wrong.",
 			thousands(int(r.moved)), thousands(int(r.connections)), r.took.Seconds(), r.lost, r.wrong, thousands(r.of))
 	}
 }

@@ -241,8 +241,18 @@ type printer struct{ io.Writer }
 
 func (p printer) line(format string, args ...any) { _, _ = fmt.Fprintf(p, format+"\n", args...) }
 
-// text writes a paragraph.
-func (p printer) text(format string, args ...any) { p.line(format+"\n", args...) }
+// text prints a paragraph, wrapped at 120 columns.
+func (p printer) text(format string, args ...any) {
+	line := ""
+	for word := range strings.FieldsSeq(fmt.Sprintf(format, args...)) {
+		if line != "" && len(line)+1+len(word) > 120 {
+			p.line("%s", line)
+			line = ""
+		}
+		line = strings.TrimPrefix(line+" "+word, " ")
+	}
+	p.line("%s\n", line)
+}
 
 func (p printer) row(cells ...string) { p.line("%s", "| "+strings.Join(cells, " | ")+" |") }
 

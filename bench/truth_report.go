@@ -114,21 +114,18 @@ func (b *bench) writeTruth(w io.Writer) {
 	t, p := b.truth, printer{w}
 	p.line("### Where the line is shortest")
 	p.line("")
-	p.line(`%d towns of %d shops of which every event is simulated (`+"`go run ./bench -parts truth`"+
-		`). After %d weeks %s people ask within a week, each with %d to %d shops
-within the radius, one of them open at least, and go where they are sent. Regret is the minutes that they wait `+
-		`longer than at the best open shop there. Who is
-sent to a closed one waits until it opens, at most %.0f minutes.`,
+	p.text("`go run ./bench -parts truth` simulates every event in %d towns of %d shops. After %d weeks, "+
+		"%s people ask within a week and go where they are sent. Each has %d to %d shops nearby, "+
+		"and at least one is open. Regret is how much longer they wait than at the best open shop. "+
+		"At a closed shop they wait until it opens, at most %.0f minutes.",
 		t.towns, t.shops, t.weeks-1, thousands(t.regrets[reportings][0].asked), leastNear, mostNear, mostClosedS/60)
-	p.line("")
 	t.writeRegrets(p)
 	t.writeAims(p)
-	p.line("The same where all shops within the radius report alike:")
+	p.line("Regret where all nearby shops report in the same way:")
 	p.line("")
 	t.writeAlike(p)
-	p.line("The wait that is told of open shops: how often its range holds the true one (how often that is shorter, " +
-		"longer), the mean error and the bias in minutes.")
-	p.line("")
+	p.text("These tables judge the estimated wait at open shops. They show how often its range holds the true wait " +
+		"(and how often that is shorter, longer). Error and bias are in minutes.")
 	names := make([]string, len(truthAges))
 	for i, a := range truthAges {
 		names[i] = a.name
@@ -146,12 +143,10 @@ func (t *truthResults) writeAims(p printer) {
 		share := g[node].held()
 		return share < 0.75 || share > 0.85
 	})
-	p.line("Aims of the node: at most half the regret of the last report: %s, of open shops: %s; "+
-		"within 15 %% of the best: %s, of the best that is told no more than a node: %s; nobody sent to a closed "+
-		"shop: %s; the range holds 75 to 85 %% at every age: %s.",
+	p.text("Targets: half the last report's regret: %s; among open shops: %s. Within 15 %% of the best: %s; of the "+
+		"best with a node's data: %s. Nobody goes to a closed shop: %s. The range holds 75 to 85 %% at every age: %s.",
 		met(answer <= last/2), met(answer <= open/2), met(answer <= 1.15*best),
 		met(answer <= 1.15*t.minutes(reportings, bestPaced)), met(t.regrets[reportings][i].closed == 0), met(held))
-	p.line("")
 }
 
 func reportingNames() (names []string) {
