@@ -3,6 +3,7 @@ package main
 // A floor is the cost of the steps that a job cannot do without, measured without everything else.
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -14,6 +15,7 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"unsafe"
 
 	"github.com/labstack/echo/v4"
 	"golang.org/x/sync/errgroup"
@@ -21,14 +23,16 @@ import (
 	"github.com/shortline/shortline"
 	"github.com/shortline/shortline/edge"
 	"github.com/shortline/shortline/geo"
+	"github.com/shortline/shortline/internal/memory"
 	"github.com/shortline/shortline/replication"
 	"github.com/shortline/shortline/replication/postgres"
 	"github.com/shortline/shortline/replication/sqlite"
 	"github.com/shortline/shortline/storefile"
 )
 
-// searching is the floor of a nearby request. Before the canned answer, it searches the index and sets the headers that
-// the API promises. It reads no store and no queue, encodes nothing and counts nothing.
+// searching is the floor of a nearby request. Before the canned answer, it searches the index, copies a ready text and
+// the distance of each store, and sets the headers that the API promises. It reads no queue and no hours, estimates no
+// wait and counts nothing.
 func searching(stores int, canned echo.HandlerFunc) (echo.HandlerFunc, error) {
 	data, err := newDataset(stores)
 	if err != nil {
@@ -38,6 +42,10 @@ func searching(stores int, canned echo.HandlerFunc) (echo.HandlerFunc, error) {
 	headers := [...]string{"Cache-Control", "Shortline-Region", "Shortline-Token", "Vary", "X-Content-Type-Options",
 		"X-Request-Id"}
 	value := []string{"constant"}
+	texts := bytes.Repeat([]byte{'x'}, stores*memory.Block) // about a name and an address each
+	var huge memory.Huge
+	huge.Add(unsafe.Pointer(&texts[0]), len(texts))
+	huge.Advise()
 	return func(c echo.Context) error {
 		lat, rest, _ := strings.Cut(strings.TrimPrefix(c.QueryString(), "lat="), "&lng=")
 		lng, _, _ := strings.Cut(rest, "&")
@@ -45,7 +53,17 @@ func searching(stores int, canned echo.HandlerFunc) (echo.HandlerFunc, error) {
 		q := question{k: len(hits), within: 5000}
 		q.at.Lat, _ = strconv.ParseFloat(lat, 64) // path wrote them
 		q.at.Lng, _ = strconv.ParseFloat(lng, 64)
-		search(index, q, hits[:])
+		found := search(index, q, hits[:])
+		found = found[:min(len(found), 5)]
+		for _, h := range found {
+			memory.PrefetchBlock(unsafe.Pointer(&texts[int(h.Ref)*memory.Block]))
+		}
+		body := make([]byte, 0, 6*memory.Block)
+		for _, h := range found {
+			body = append(body, texts[int(h.Ref)*memory.Block:][:memory.Block]...)
+			body = strconv.AppendInt(body, int64(h.Distance*1000), 10)
+		}
+		runtime.KeepAlive(body)
 		for _, name := range headers {
 			c.Response().Header()[name] = value
 		}

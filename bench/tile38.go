@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"os/exec"
+	"strings"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -31,7 +32,9 @@ func (b *bench) startTile38(ctx context.Context, dir string, index *geo.Index) (
 		return nil, nil
 	}
 	b.say("HTTP: Tile38 is loading")
-	b.machine.add(firstLine(program, "--version"))
+	if version := firstLine(program, "--version"); !strings.HasSuffix(version, " 0.0.0") { // only releases have one
+		b.machine.add(version)
+	}
 	free, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		return nil, err
