@@ -146,4 +146,3 @@ func (s *state) gatherAttrs() map[*attrs]*attrs {
 
 // arrangeRes is the resolution at which a cell covers a few city blocks.
 const arrangeRes = 9
-
