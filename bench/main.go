@@ -100,7 +100,7 @@ func parseFlags(args []string, stderr io.Writer) (*config, error) {
 	f.DurationVar(&c.heldTime, "held", 10*time.Minute, "held: how long the load runs beside an open transaction")
 	f.DurationVar(&c.soakTime, "soak", 30*time.Minute, "soak: how long")
 	f.StringVar(&c.soakGraph, "soak-graph", "", "soak: `file` for a graph of memory and goroutines (SVG)")
-	f.StringVar(&c.importBeside, "import-beside", "", "import: another `version` of the program, measured in turns")
+	f.StringVar(&c.importBeside, "import-beside", "", "import: another `version` of the program, measured next")
 	if err := f.Parse(args); err != nil {
 		return nil, err
 	}

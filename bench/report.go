@@ -109,9 +109,9 @@ func (b *bench) writeIndex(w io.Writer) {
 	for _, s := range b.sized {
 		if s.stores == 1_000_000 {
 			p.text("Targets at a million: 5 km ≤ 3 µs median: %s; ≤ 64 bytes a store: %s; build ≤ 5 s: %s; "+
-				"0 wrong of 10,000: %s.",
+				"0 wrong of 10,000: %s; the catalog ≤ 250 bytes a store: %s.",
 				met(s.nearby[1].median <= 3*time.Microsecond), met(s.indexBytes <= 64), met(s.build <= 5*time.Second),
-				met(b.index.wrong == 0 && b.index.checked >= 10_000))
+				met(b.index.wrong == 0 && b.index.checked >= 10_000), met(b.index.catalogBytes <= 250))
 		}
 	}
 }

@@ -23,6 +23,7 @@ import (
 
 // serveCanned answers every nearby query and queue report with the bytes of a file. It uses a bare echo router with one
 // route, no middleware, and the standard library's default server. No response on this stack can be cheaper.
+// With -search or -commit it is a floor; see floors.go.
 func serveCanned(ctx context.Context, args []string, stdout io.Writer) error {
 	f := flag.NewFlagSet("serve-canned", flag.ContinueOnError)
 	file := f.String("body", "", "file with the answer")
@@ -82,7 +83,7 @@ func serveCanned(ctx context.Context, args []string, stdout io.Writer) error {
 }
 
 // serveNearby runs the node's real handler, server and catalog on the invented stores, without a database. The details
-// cache keeps every store after its first request, so the run measures the steady state.
+// cache holds every store from the start, so the run measures the steady state.
 func serveNearby(ctx context.Context, args []string, stdout io.Writer) error {
 	f := flag.NewFlagSet("serve-nearby", flag.ContinueOnError)
 	n := f.Int("stores", 1_000_000, "how many stores")
