@@ -127,8 +127,8 @@ type Database interface {
 	// names, commits wait for nobody. It also works on a standby that is about to be promoted.
 	SetSync(ctx context.Context, o Order, sync []ID) (DatabaseStatus, error)
 	// Promote makes a detached standby the primary of an epoch. It writes the epoch into the control row without
-	// waiting for standbys. They follow later, and so may the commits that do wait. A server that is already a primary
-	// gets the epoch and may write again. Its Promotion has the fork of its last epoch, or 0.
+	// waiting for standbys, because they follow only later. Other commits still wait for them. A server that is already
+	// a primary gets the epoch and may write again. Its Promotion has the fork of its last epoch, or 0.
 	Promote(ctx context.Context, o Order, epoch uint64) (Promotion, error)
 	// Follow makes the server a standby of the primary of epoch o.Epoch, in another region. It changes the upstream,
 	// rewinds or takes a base backup, as needed. It first exports the writes that only this server has.

@@ -412,8 +412,8 @@ func (s Situation) losing(p Policy, _ DatabaseStatus) []Action {
 	return nil
 }
 
-// asked tells whether an operator has drained a region that is still leaving the sync set. The operator was told that
-// nobody confirms writes without it and the other members.
+// asked tells whether an operator has drained a region that is still leaving the sync set. If so, the last member
+// leaves without waiting for DegradeAfter. The operator was told that no standby would confirm writes (see unblock).
 func (s Situation) asked() bool {
 	return slices.ContainsFunc(s.State.Sync, func(id ID) bool {
 		return !slices.Contains(s.State.Names, id) && s.State.Regions[id].Duty != Active

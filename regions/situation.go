@@ -115,7 +115,7 @@ func (p Policy) For(l Lease) Policy {
 // Grace is how long a new leader suspects nobody.
 func (p Policy) Grace() time.Duration { return max(2*p.TTL, 3*time.Second) }
 
-// Patience is how long an operation may stay without a target before it is looked at again.
+// Patience is how long an operation may stay without a target before it counts as stuck.
 func (p Policy) Patience(kind OperationKind) time.Duration {
 	if kind == Switchover {
 		return p.Rollback

@@ -149,7 +149,7 @@ func (a *Agent) ReadOnly(ctx context.Context, o regions.Order, on bool) (regions
 	})
 }
 
-// confirm lets a primary take writes. Any one of its named standbys must confirm each of them.
+// confirm lets a primary take writes. Each commit then waits for any one of the named standbys.
 func (a *Agent) confirm(ctx context.Context) error {
 	if err := a.names(ctx, a.mem().get().Sync, 0); err != nil {
 		return err

@@ -157,7 +157,7 @@ func (a *Agent) follow(
 	}
 	call, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
-	// Read the own status while the other server is queried. A new primary's first write may be waiting for this.
+	// Read our own status while the other server is queried. A new primary's first write may be waiting for this.
 	var here regions.DatabaseStatus
 	var unread error
 	var reading sync.WaitGroup

@@ -114,7 +114,7 @@ func editedAuto(old string, change map[string]string) string {
 	return withoutSettings(old, change) + launch.Lines(change)
 }
 
-// withoutSettings removes the settings that change names.
+// withoutSettings returns old without the settings that are keys of change.
 func withoutSettings(old string, change map[string]string) string {
 	var b strings.Builder
 	for line := range strings.Lines(old) {

@@ -218,7 +218,8 @@ func (u *upgrade) carry(dir string, wanted func(name string) bool) error {
 	return nil
 }
 
-// checkpointBytes is more than the last record of a clean shutdown takes, and less than that and a write of a node.
+// checkpointBytes is larger than the last WAL record of a clean shutdown. It is smaller than that record plus one write
+// of a node.
 const checkpointBytes = 192
 
 // continueHistory puts the new folder on the timeline of the old, and names that as its ancestor. pg_upgrade starts

@@ -33,8 +33,8 @@ type ledger struct {
 
 	mu      sync.Mutex
 	kept    kept                     // guarded by mu
-	renewed map[string]time.Duration // when each holder's last renewal was applied here; guarded by mu
-	since   time.Duration            // the latest time of any renewal that is not in renewed; guarded by mu
+	renewed map[string]time.Duration // by the clock, when each holder's last renewal was applied; guarded by mu
+	since   time.Duration            // no renewal missing from renewed was applied after this; guarded by mu
 }
 
 // Apply is part of raft.FSM. It returns nil or a *regions.RefusedError.

@@ -299,8 +299,8 @@ func (c *Controller) act(ctx context.Context, s regions.Situation, a regions.Act
 }
 
 // begin commits an intent and notes the time. A switchover's target gets its standbys' names first, so that this adds
-// nothing to the pause. A failover target that an operator named first gets the WAL that only others have. If it
-// cannot, the failover begins only with AllowLoss.
+// nothing to the pause. If an operator named a failover's target, that target first gets the WAL that only others have.
+// If it cannot, the failover begins only with AllowLoss.
 func (c *Controller) begin(ctx context.Context, cmd regions.Command) error {
 	if in := cmd.Intent; in.Kind == regions.Switchover {
 		if !c.setLining(true) {

@@ -425,9 +425,9 @@ func leaderOf(s regions.State, standby regions.ID) leader {
 	return l
 }
 
-// lead tells the other standbys, once, to follow the promoted target. It does not wait for them. It leaves the old
-// primary, which needs a rewind, and silent standbys to recall. recall is delayed for them, so that held writes
-// complete first.
+// lead tells the other standbys, once, to follow the promoted target. It does not wait for them. The old primary needs
+// a rewind, so lead skips it. recall later handles it, and any standby that did not answer. The delay lets the held
+// writes complete first.
 func (c *Controller) lead(ctx context.Context, op *regions.Operation, l leader) {
 	if c.led == op.Epoch {
 		return

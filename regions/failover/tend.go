@@ -39,7 +39,7 @@ func (c *Controller) tend(ctx context.Context, s regions.Situation, a regions.Ac
 		}
 		return move(regions.Shrink)
 	case regions.DoLineUp:
-		ctx, cancel := context.WithTimeout(ctx, c.cfg.Call) // a failover may have to begin
+		ctx, cancel := context.WithTimeout(ctx, c.cfg.Call) // short, because a failover may have to begin
 		defer cancel()
 		if len(c.lineUp(ctx, []regions.ID{a.Region}, a.Behind)) == 0 {
 			return errNotYet
