@@ -56,7 +56,7 @@ func (f *Feed) Latest(ctx context.Context, within time.Duration) error {
 // Settle blocks until memory satisfies the token. It returns ErrTokenLost once it knows that this will never happen. A
 // node is usually just behind, so Settle asks the primary only if the token stays unsatisfied.
 //
-// Settle returns ErrBehind after the duration within. That limit restarts whenever the primary cannot be asked, because
+// within is a timeout, after which Settle returns ErrBehind. It restarts whenever the primary cannot be asked, because
 // a move of the primary also changes the region that this node follows. If ctx ends first, Settle returns its error.
 func (f *Feed) Settle(ctx context.Context, t Token, within time.Duration) error {
 	if span.Of(ctx) == nil {

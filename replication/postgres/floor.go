@@ -126,7 +126,7 @@ func (f *floors) polled(row *headRow) {
 }
 
 // due returns the floor that is due for an attempt, or nil. A node that reads from a standby writes floors only for its
-// own commits. Other nodes may be far from the primary.
+// own commits, because a node without commits may be far from the primary.
 func (f *floors) due(row *headRow, urgent bool, now time.Time) *floor {
 	switch {
 	case !row.follows && f.primary.due(row, urgent, now):

@@ -28,8 +28,8 @@ type Config struct {
 	// Database tells apart two deployments with the same name, for example by an id created with the database. It has
 	// the same form as Deployment. It is optional.
 	Database shortline.StoreID
-	// DatabaseOf, if set, supplies an empty Database. It is retried until it succeeds, and Redis is not used until
-	// then.
+	// DatabaseOf, if set, is asked for the id when Database is empty. It is retried until it succeeds, and Redis is not
+	// used until then.
 	DatabaseOf func(context.Context) (shortline.StoreID, error)
 	// Lineage is the number of the history that next reads; see SetLineage.
 	Lineage uint64
