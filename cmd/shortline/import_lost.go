@@ -270,7 +270,7 @@ func lostWrites(
 	return writes, left, nil
 }
 
-// lostItem returns an item that restores the state after a change.
+// lostItem returns an item that restores the state that the change produced.
 func lostItem(c agent.LostChange) (it replication.Item, err error) {
 	switch c.Kind {
 	case "queue":

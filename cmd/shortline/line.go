@@ -41,7 +41,7 @@ func queueLine(q client.Queue, o client.Opening) string {
 	return printable(fmt.Sprintf("%s: %s", q.ID, said))
 }
 
-// oldAfter is a report's age in seconds. From then on, the expected wait is printed before the length and its age.
+// oldAfter is the age, in seconds, at which a report counts as old. For an old report, the expected wait comes first.
 const oldAfter = 90
 
 func waitText(waitS, highS int) string {

@@ -87,10 +87,9 @@ func (r *settingsRun) run(ctx context.Context) error {
 		case answered(err, http.StatusNotFound):
 			return errors.New("this node is of an older version, which changes no settings: upgrade it, " +
 				"or name another one as --admin-server")
-		// both are temporary
 		case err != nil && !answered(err, http.StatusServiceUnavailable, http.StatusGatewayTimeout):
 			return r.target.explain(err)
-		case err != nil:
+		case err != nil: // 503 and 504 are temporary, so retry
 			said = r.say(said, "the control plane has no leader")
 		case out.Did.Region == "":
 			return r.show(out, raw)
