@@ -218,7 +218,7 @@ func (t *world) run(s *failoverSeries) (r failoverResult, err error) {
 	return t.failOver(c, s)
 }
 
-// rest waits until all regions confirm writes or take them.
+// rest waits until no operation runs and every standby confirms writes.
 func (t *world) rest() (c *regions.Cluster, err error) {
 	return t.await("all regions are at rest", func(c *regions.Cluster) bool {
 		return c.Operation == nil && c.Complete && c.Durability.Mode == regions.Quorum &&
@@ -456,7 +456,7 @@ func (t *world) of(n *planet.Node) *client.Client {
 }
 
 // await polls the control plane until ok accepts its state. It polls slowly, to leave CPU time for moving the primary.
-// Nodes of an isolated region are not trusted for long.
+// Each node gets one second to answer, because its region may be isolated.
 func (t *world) await(what string, ok func(*regions.Cluster) bool) (*regions.Cluster, error) {
 	var last string
 	for end := time.Now().Add(2 * time.Minute); time.Now().Before(end); time.Sleep(250 * time.Millisecond) {

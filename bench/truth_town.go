@@ -140,8 +140,8 @@ func newTownShop(i int, r *rand.Rand) (*townShop, error) {
 	return s, nil
 }
 
-// places returns the shop's longest possible line plus one. That is the length up to which more people can join than
-// are served, with a margin.
+// places returns the shop's longest possible line plus one. In a rush, the line grows until people join no faster than
+// they are served. places adds a margin to that length.
 func (s *townShop) places() int {
 	people := s.patience / s.paceS
 	return int(people*math.Log(2*rushFactor) + 6*math.Sqrt(people) + 6)
