@@ -24,8 +24,8 @@ const (
 	priorKept, priorKeptHours = 0.3, 48
 	// newest is the weight of the newest hour in the deviation. The rest is carried over from earlier hours.
 	newest = 0.65
-	// priorSpread is the band's half width before any errors are known, in units of sqrt(expected length + 1). The step
-	// by which an error moves the band is slowest times its width, and larger at first.
+	// priorSpread is the band's half width before any errors are known, in units of sqrt(expected length + 1).
+	// slowest is the band's smallest step size, as a share of its width. The first steps are larger.
 	priorSpread = 1.6
 	slowest     = 0.05
 	leastBand   = 0.1
@@ -177,7 +177,7 @@ func inOrder(rollups []shortline.Rollup, now time.Time) []shortline.Rollup {
 	return slices.CompactFunc(out, func(a, b shortline.Rollup) bool { return a.Hour.Equal(b.Hour) })
 }
 
-// usual is the profile's value for a span; g is the weight of an hour there.
+// usual returns the profile's mean length for a span. g is the current weight of one hour (see growth).
 func (m *Model) usual(c *span, g float64) (length float64) {
 	overall := m.all.towards(0, 1e-9*g)
 	for i := range c.n {

@@ -145,7 +145,7 @@ func (m *Model) habit(now time.Time) (h Habit, ok bool) {
 	return h, true
 }
 
-// setWeek writes the week of a model as a curve for each kind of day, and how the days of a kind differ.
+// setWeek encodes a model's week: one curve for working days, one for weekends, and how busy each day is.
 func (h *Habit) setWeek(m *Model) {
 	var busy [7]float64
 	var curve [2][24]float64

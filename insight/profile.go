@@ -24,8 +24,9 @@ type Usual struct {
 // Wait returns the seconds until a person who joins in such an hour is served: the mean and the 90 % quantile. serviceS
 // is the mean seconds to serve one person (0 means the default).
 //
-// With L people waiting, the wait is a sum of L exponential service times with mean s: E = E[L]·s and Var = E[L]·s² +
-// Var[L]·s². The quantile comes from the matching gamma distribution, by Wilson and Hilferty as in shortline.Wait.
+// With L people waiting, the wait is a sum of L exponential service times with mean s. Its mean is E[L]·s and its
+// variance is (E[L] + Var[L])·s². The quantile comes from the matching gamma distribution, by Wilson and Hilferty as in
+// shortline.Wait.
 func (u Usual) Wait(serviceS float64) (mean, p90 float64) {
 	if serviceS <= 0 {
 		serviceS = shortline.DefaultServiceS
