@@ -107,7 +107,8 @@ func (r *rule) place() int {
 // holiday is the bit after those of the seven days.
 const holiday = 1 << 7
 
-// bits returns the days of the week and the holiday bit that a rule covers. It is 0 for a rule with dates.
+// bits returns the days of the week and the holiday bit that a rule covers. It is 0 if the rule has dates, is closed in
+// every season, or means "by appointment".
 func (r *rule) bits() int {
 	switch {
 	case r.dates != "" || r.always || r.state == kindAppointment:

@@ -2,8 +2,8 @@ package openinghours
 
 import "fmt"
 
-// dates reads a month, a range of months, or days of a month. The day may come before or after the month: Jun-Aug, Dec
-// 24-26, 24. Dez, 2026-12-24.
+// dates reads a month, a range of months, or days of a month. The day may come before or after the month:
+// "Jun-Aug", "Dec 24-26", "24. Dez", "2026-12-24".
 func (p *parser) dates() error {
 	if err := p.beginDays(); err != nil {
 		return err
