@@ -95,7 +95,7 @@ func (g *guard) dismiss() {
 	select {
 	case <-g.proc.Exited:
 	default:
-		// A guard that is stopped would not read it.
+		// Resume the guard in case it is paused. Otherwise it would never read "done".
 		_ = g.proc.cmd.Process.Signal(syscall.SIGCONT)
 		<-g.proc.Exited
 	}

@@ -43,7 +43,8 @@ type Options struct {
 	// Naming a kept folder again restarts the same planet, and keeps it again.
 	Dir  string
 	Keep bool
-	// Regions are the names of the regions (DefaultRegions); the first takes writes. Nodes is how many each has (2).
+	// Regions names the regions (default: DefaultRegions). The first takes writes. Nodes is the number of nodes per
+	// region (default: 2).
 	Regions []regions.ID
 	Nodes   int
 	// Spare lists extra regions. Only their Redis runs, and the other regions do not know them until Include.
@@ -74,7 +75,7 @@ type Options struct {
 	// prefixes.
 	Output io.Writer
 	Color  bool
-	// Timeout bounds the start of the planet, and of a node (2 minutes).
+	// Timeout bounds the start of the planet, and of a node. The default is 2 minutes.
 	Timeout time.Duration
 }
 
