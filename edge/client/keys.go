@@ -47,8 +47,8 @@ type KeysAnswer struct {
 	Keys   []Key `json:"keys"`
 }
 
-// CreateKey creates an API key. It is retried only if the server was not reached at all. After an UnreachableError, a
-// key may exist whose secret nobody knows. Keys lists it.
+// CreateKey creates an API key. It is retried only after a 429, or if the server was not reached at all. After an
+// UnreachableError, a key may exist whose secret nobody knows. Keys lists it.
 func (c *Client) CreateKey(ctx context.Context, spec KeySpec) (*KeyAnswer, error) {
 	body, err := json.Marshal(spec)
 	if err != nil {
@@ -58,7 +58,7 @@ func (c *Client) CreateKey(ctx context.Context, spec KeySpec) (*KeyAnswer, error
 		body: body, contentType: "application/json"})
 }
 
-// RotateKey creates a successor for a key. The old key expires after the overlap. Like CreateKey, it is sent once. An
+// RotateKey creates a successor for a key. The old key expires after the overlap. Retries are as for CreateKey. An
 // unknown id is shortline.ErrNotFound.
 func (c *Client) RotateKey(ctx context.Context, id shortline.KeyID, overlap time.Duration) (*KeyAnswer, error) {
 	return ask[KeyAnswer](ctx, c, call{

@@ -15,8 +15,9 @@ func (c *Client) AdminGet(ctx context.Context, path string, into any) (Answer, e
 	return answer, err
 }
 
-// AdminPost sends an operator's command to a path below /admin/v1/. It is sent once. If no response arrives, the
-// command may still have run. If a rule refuses it, the error is a *Problem with that Rule.
+// AdminPost sends an operator's command to a path below /admin/v1/. It is retried only after a 429, or if the server
+// was not reached at all. If no response arrives, the command may still have run. If a rule refuses it, the error is a
+// *Problem with that Rule.
 func (c *Client) AdminPost(ctx context.Context, path string, body, into any) (Answer, error) {
 	text, err := json.Marshal(body)
 	if err != nil {
