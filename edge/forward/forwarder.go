@@ -28,8 +28,8 @@ var ErrNoPrimary = errors.New("no node of the primary region could be reached")
 // ErrTooLarge says that a write exceeds the limits of one request between nodes. Nothing was written.
 var ErrTooLarge = errors.New("the write is too large")
 
-// ownKeyLife is the lifetime of an idempotency key that this node generates. It outlasts any retry. No client request
-// has the scope of such keys.
+// ownKeyLife is how long a write's result is kept if this node generated its idempotency key. It outlasts any retry.
+// No client request has the scope of such keys.
 const (
 	ownKeyLife  = 15 * time.Minute
 	ownKeyScope = "forward"
@@ -56,8 +56,8 @@ type ForwarderConfig struct {
 	Identity *pki.Identity
 	// Timeout bounds a Submit whose caller sets no earlier deadline (10 s).
 	Timeout time.Duration
-	// MaxWaiting and MaxWaitingBytes bound the items that are held or in flight, and their size as JSON (20,000; 64
-	// MiB). Beyond them, Submit returns replication.ErrOverloaded.
+	// MaxWaiting and MaxWaitingBytes bound the items that are held or in flight, and their size as JSON
+	// (20,000; 64 MiB). Beyond them, Submit returns replication.ErrOverloaded.
 	MaxWaiting      int
 	MaxWaitingBytes int
 	// BatchItems and BatchBytes bound one request (500; 1 MiB). A single larger write goes alone.
