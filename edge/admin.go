@@ -16,9 +16,9 @@ import (
 
 // Health is the answer to GET /healthz and the probes of the admin port: a status, and what each check found.
 type Health struct {
-	Status string            `json:"status" doc:"ok, or what is the matter"`
-	Checks map[string]string `json:"checks,omitempty" doc:"ok or the reason, by name of the check"`
-	Notes  map[string]string `json:"notes,omitempty" doc:"What is good to know and no reason not to be ready"`
+	Status string            `json:"status" doc:"ok, or what is wrong"`
+	Checks map[string]string `json:"checks,omitempty" doc:"The result of each check, by name: ok, or why it failed"`
+	Notes  map[string]string `json:"notes,omitempty" doc:"Information that does not affect readiness"`
 }
 
 // healthz answers GET /healthz, for load balancers. It returns 200 while this node serves reads, even if only from

@@ -33,17 +33,17 @@ type ImportAnswer struct {
 	Created   int `json:"created" doc:"Rows that made a store"`
 	Updated   int `json:"updated" doc:"Rows that changed a store"`
 	Unchanged int `json:"unchanged" doc:"Rows whose store was there already, the same in every field"`
-	Rejected  int `json:"rejected" doc:"Rows that are not a store; the others went in all the same"`
+	Rejected  int `json:"rejected" doc:"Invalid rows. They do not stop the others"`
 	// Errors names the first rejected rows.
 	Errors          []ImportError `json:"errors" doc:"The first 1,000 rejected rows"`
 	ErrorsTruncated bool          `json:"errors_truncated" doc:"Whether there were more"`
 
-	Format   storefile.Format    `json:"format" doc:"What the body was read as"`
+	Format   storefile.Format    `json:"format" doc:"The format in which the body was read"`
 	Ignored  []string            `json:"ignored" doc:"Columns or properties that were not read"`
-	IDFrom   []string            `json:"id_from,omitempty" doc:"Fields of which ids were made, because nothing had them"`
-	Findings []storefile.Finding `json:"findings" doc:"What looks wrong in the whole, such as stores without hours or far from all others"`
-	Notes    []ImportNote        `json:"notes" doc:"The first 100 rows that went in with something changed or left out"`
-	Noted    int                 `json:"noted" minimum:"0" doc:"How many there were"`
+	IDFrom   []string            `json:"id_from,omitempty" doc:"The fields used to make ids, if the rows had none"`
+	Findings []storefile.Finding `json:"findings" doc:"Warnings, such as stores without hours or far from all others"`
+	Notes    []ImportNote        `json:"notes" doc:"The first 100 rows imported with changes or omissions"`
+	Noted    int                 `json:"noted" minimum:"0" doc:"The total number of such rows"`
 }
 
 func newImportAnswer() ImportAnswer {

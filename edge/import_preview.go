@@ -22,13 +22,13 @@ const maxPreviewBytes = 64 << 20
 // PreviewAnswer tells what an import would do. Created, Updated and Unchanged count stores, not rows.
 type PreviewAnswer struct {
 	ImportAnswer
-	Question string `json:"question,omitempty" doc:"What the columns leave open. No row was read; answer with map"`
+	Question string `json:"question,omitempty" doc:"Set if the columns are unclear. No row was read; answer with map"`
 
 	Fields  []string      `json:"fields" doc:"The fields that map may name"`
 	Columns []string      `json:"columns,omitempty" doc:"The columns of a table, in the order of the file"`
 	Mapping ColumnMapping `json:"mapping" doc:"The column or property that each field is read from"`
 	Sheets  []string      `json:"sheets,omitempty" doc:"The sheets of a workbook; the first one was read"`
-	Rows    []PreviewRow  `json:"rows" doc:"One for each store. Of rows with the same id the last counts"`
+	Rows    []PreviewRow  `json:"rows" doc:"One for each store. If rows share an id, the last one counts"`
 }
 
 // ColumnMapping has the column of each field that is read.
@@ -67,7 +67,7 @@ func (s *Server) previewImport(c echo.Context) error {
 	} else if err == nil {
 		err = a.read(reader)
 	}
-	// A browser that is still sending sees a broken connection instead of the answer.
+	// Drain the body. Otherwise a browser that is still sending sees a broken connection instead of the response.
 	_, _ = io.CopyN(io.Discard, body, maxPreviewBytes)
 	if err != nil {
 		return unreadable(err)

@@ -102,7 +102,7 @@ func importBody() *huma.RequestBody {
 		Description: "Any file of stores: CSV, an Excel workbook, JSON, one JSON store a line, GeoJSON, KML. " +
 			"Its content decides; the media type counts where that leaves it open."}
 	for kind := range importTypes {
-		// As an extension, because huma adds application/octet-stream to a Format of binary.
+		// Set the format as an extension. With Format "binary", huma would add application/octet-stream.
 		file := &huma.Schema{Type: huma.TypeString, Extensions: map[string]any{"format": "binary"}}
 		if kind == "application/json" || kind == "application/geo+json" {
 			file.Type = "" // or generated clients put the file in quotes

@@ -47,13 +47,13 @@ func (noPast) Rollups(context.Context, shortline.StoreID, time.Time, time.Time) 
 // StatsAnswer is the answer to GET /v1/stores/{id}/stats.
 type StatsAnswer struct {
 	ID       shortline.StoreID `json:"id" doc:"The store's id"`
-	Timezone string            `json:"timezone" doc:"The clock that days and hours are of: the store's own, UTC where it gave none"`
-	From     time.Time         `json:"from" doc:"How far back reports count; later ones count more, those of four weeks ago half"`
-	ServiceS float64           `json:"service_s" doc:"Mean seconds to serve one person that waits are computed with"`
-	Learned  bool              `json:"service_learned" doc:"Whether that is learned from the store's own reports; else it is given, or the default of 60 where too little is known"`
-	Samples  int               `json:"samples" minimum:"0" doc:"Reports that all this is made of"`
+	Timezone string            `json:"timezone" doc:"The store's time zone, for all days and hours; UTC if unknown"`
+	From     time.Time         `json:"from" doc:"Start of the period. A report's weight halves every four weeks"`
+	ServiceS float64           `json:"service_s" doc:"Mean seconds to serve one person. The waits use it"`
+	Learned  bool              `json:"service_learned" doc:"Whether service_s is learned from reports. If not, it is the given value, or 60"`
+	Samples  int               `json:"samples" minimum:"0" doc:"The number of reports used"`
 	// These cover all known hours of the week, with equal weight.
-	MeanLength *float64   `json:"mean_length" nullable:"true" doc:"Mean length over the known hours; null if there are none"`
+	MeanLength *float64   `json:"mean_length" nullable:"true" doc:"Mean length over the known hours; null if none"`
 	MeanWaitS  *int       `json:"mean_wait_s" nullable:"true" doc:"Mean wait over those hours, in seconds"`
 	P90WaitS   *int       `json:"p90_wait_s" nullable:"true" doc:"Nine of ten waits are shorter"`
 	Busiest    []WeekHour `json:"busiest" doc:"Up to ten hours of the week, the longest queue first"`
@@ -65,11 +65,11 @@ type WeekHour struct {
 	Day        string   `json:"day" enum:"Mo,Tu,We,Th,Fr,Sa,Su" doc:"The day of the week"`
 	Hour       int      `json:"hour" minimum:"0" maximum:"23" doc:"The hour of the day, on the store's clock"`
 	Samples    int      `json:"samples" minimum:"0" doc:"Reports in this hour of the week; 0: it is not known"`
-	Weeks      int      `json:"weeks" minimum:"0" doc:"How many such hours they are of"`
+	Weeks      int      `json:"weeks" minimum:"0" doc:"The number of weeks with reports in this hour"`
 	MeanLength *float64 `json:"mean_length" nullable:"true" doc:"Mean number of people waiting; null if not known"`
-	MeanWaitS  *int     `json:"mean_wait_s" nullable:"true" doc:"Expected seconds until somebody who joins then is served"`
+	MeanWaitS  *int     `json:"mean_wait_s" nullable:"true" doc:"Expected wait in this hour, in seconds"`
 	P90WaitS   *int     `json:"p90_wait_s" nullable:"true" doc:"Nine of ten waits are shorter"`
-	Open       *bool    `json:"open" nullable:"true" doc:"Whether the store is usually open in the middle of this hour; a closed one has no line, whatever it reports. null where nobody can tell"`
+	Open       *bool    `json:"open" nullable:"true" doc:"Whether the store is usually open in the middle of this hour; null if unknown. A closed store has no line, whatever it reports"`
 }
 
 var dayNames = [7]string{"Mo", "Tu", "We", "Th", "Fr", "Sa", "Su"}
@@ -172,8 +172,8 @@ func (s *Server) getStats(c echo.Context) error {
 // ForecastAnswer is the answer to GET /v1/stores/{id}/forecast.
 type ForecastAnswer struct {
 	ID       shortline.StoreID `json:"id" doc:"The store's id"`
-	Timezone string            `json:"timezone" doc:"The store's own clock, UTC where it gave none"`
-	Observed int               `json:"observed_hours" minimum:"0" doc:"Hours with reports that the forecast is made of; with none, hours is empty"`
+	Timezone string            `json:"timezone" doc:"The store's time zone; UTC if unknown"`
+	Observed int               `json:"observed_hours" minimum:"0" doc:"Past hours with reports. If 0, hours is empty"`
 	Hours    []ForecastHour    `json:"hours" doc:"The hours after the current one"`
 }
 
@@ -181,13 +181,13 @@ type ForecastAnswer struct {
 type ForecastHour struct {
 	At        time.Time `json:"at" doc:"Beginning of the hour"`
 	Length    float64   `json:"length" minimum:"0" doc:"Expected mean length"`
-	LengthLow float64   `json:"length_low" minimum:"0" doc:"Four of five hours fall between low and high, by how past forecasts have fared"`
+	LengthLow float64   `json:"length_low" minimum:"0" doc:"Lower end of the 80 % band, based on past errors"`
 	LengthHi  float64   `json:"length_high" minimum:"0" doc:"The upper end of the band around length"`
 	WaitS     int       `json:"wait_s" minimum:"0" doc:"Expected seconds until somebody who joins then is served"`
 	WaitLowS  int       `json:"wait_low_s" minimum:"0" doc:"The lower end of the band around wait_s"`
 	WaitHighS int       `json:"wait_high_s" minimum:"0" doc:"The upper end of the band around wait_s"`
-	SeenWeeks int       `json:"seen_weeks" minimum:"0" doc:"In how many weeks this hour was reported; 0: the forecast rests on other hours"`
-	Open      *bool     `json:"open" nullable:"true" doc:"Whether the store is open in the middle of the hour; a closed one has no line, whatever is expected. null where nobody can tell"`
+	SeenWeeks int       `json:"seen_weeks" minimum:"0" doc:"Weeks with reports in this hour. If 0, it uses other hours"`
+	Open      *bool     `json:"open" nullable:"true" doc:"Whether the store is open in the middle of the hour; null if unknown. A closed store has no line, whatever the forecast"`
 }
 
 func parseForecast(raw string) (hours int, level consistency, err error) {
@@ -230,7 +230,7 @@ func (s *Server) getForecast(c echo.Context) error {
 }
 
 // forecastHour returns what a search would say for the middle of the hour, even if the store is closed then. f is the
-// forecast from history alone. It is used unchanged while the store has no habit.
+// forecast of the history model. It is used unchanged while the store has no habit.
 func (sl *slot) forecastHour(a *attrs, q liveQueue, f insight.Forecast) ForecastHour {
 	middle := f.At.Add(time.Hour / 2)
 	service := q.serviceS(a)
@@ -253,17 +253,17 @@ func (sl *slot) forecastHour(a *attrs, q liveQueue, f insight.Forecast) Forecast
 type AccuracyAnswer struct {
 	Region   string          `json:"region" doc:"The region that answered"`
 	Unit     string          `json:"unit" enum:"people" doc:"The unit of the errors"`
-	Horizons []HorizonScores `json:"horizons" doc:"One for each horizon that has been scored; empty until there is a week of reports"`
+	Horizons []HorizonScores `json:"horizons" doc:"One per scored horizon; empty until there is a week of reports"`
 }
 
 // HorizonScores is how good forecasts of one horizon have been.
 type HorizonScores struct {
 	Hours         int     `json:"horizon_hours" minimum:"1" doc:"How long before the hour the forecast was made"`
-	Count         float64 `json:"count" doc:"Over how many hours of the stores drawn; hours of a week ago count half"`
-	MAE           float64 `json:"mean_absolute_error" doc:"Of the mean length in an hour"`
-	LastWeek      float64 `json:"same_hour_last_week" doc:"The error of: as in the same hour last week"`
-	Stays         float64 `json:"stays_as_it_is" doc:"The error of: as in the last hour known"`
-	CoveredByBand float64 `json:"band_coverage" minimum:"0" maximum:"1" doc:"Share of hours within the band, which is to be 0.8"`
+	Count         float64 `json:"count" doc:"Hours scored, of random stores. Their weight halves every week"`
+	MAE           float64 `json:"mean_absolute_error" doc:"The error in forecasting an hour's mean length"`
+	LastWeek      float64 `json:"same_hour_last_week" doc:"The error of repeating the same hour of last week"`
+	Stays         float64 `json:"stays_as_it_is" doc:"The error of repeating the last known hour"`
+	CoveredByBand float64 `json:"band_coverage" minimum:"0" maximum:"1" doc:"Share of hours in the band; should be 0.8"`
 }
 
 // getAccuracy answers GET /v1/accuracy.

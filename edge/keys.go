@@ -15,14 +15,14 @@ import (
 type KeyRequest struct {
 	Name   string              `json:"name" minLength:"1" maxLength:"200" doc:"Who or what the key is for"`
 	Scopes []shortline.Scope   `json:"scopes" minItems:"1" doc:"queue:write, stores:write, read, admin"`
-	Stores []shortline.StoreID `json:"stores,omitempty" maxItems:"1000" doc:"The stores that queue:write is for; all where absent"`
+	Stores []shortline.StoreID `json:"stores,omitempty" maxItems:"1000" doc:"Limits queue:write; all stores if absent"`
 	// ExpiresAt is when the key expires.
-	ExpiresAt *time.Time `json:"expires_at,omitempty" doc:"When the key ends by itself; never where absent"`
+	ExpiresAt *time.Time `json:"expires_at,omitempty" doc:"When the key expires; never if absent"`
 }
 
 // RotateRequest asks for a successor of a key.
 type RotateRequest struct {
-	OverlapS int `json:"overlap_s,omitempty" minimum:"0" maximum:"7776000" doc:"For how many seconds the old key goes on; at most 90 days" default:"86400"`
+	OverlapS int `json:"overlap_s,omitempty" minimum:"0" maximum:"7776000" doc:"Seconds until the old key expires; at most 90 days" default:"86400"`
 }
 
 // NewKeyAnswer is a new key. Its secret is shown here and never again.

@@ -34,14 +34,14 @@ type Lister interface {
 
 // ListAnswer is the answer to GET /v1/stores.
 type ListAnswer struct {
-	Stores  []shortline.Store   `json:"stores" doc:"In the order of their ids, and as they can be imported again"`
+	Stores  []shortline.Store   `json:"stores" doc:"Sorted by id, in a form that can be imported again"`
 	Deleted []shortline.StoreID `json:"deleted,omitempty" doc:"Only with changed_since: stores that are gone"`
 	Region  string              `json:"region" doc:"The region that answered"`
 	AsOf    time.Time           `json:"as_of" doc:"The answer holds all that was committed up to then"`
 	// NextCursor leads to the next page.
-	NextCursor *string `json:"next_cursor" nullable:"true" doc:"Send it as cursor to get the next page; null on the last one"`
+	NextCursor *string `json:"next_cursor" nullable:"true" doc:"The cursor of the next page; null on the last"`
 	// NextChangedSince is a little earlier than AsOf.
-	NextChangedSince time.Time `json:"next_changed_since" doc:"Send that of the first page as changed_since, next time, to get what changed after this list. Some stores may come again"`
+	NextChangedSince time.Time `json:"next_changed_since" doc:"To get later changes, send the first page's value as changed_since. Some stores may repeat"`
 }
 
 // pick returns the first matching stores after q.after, in id order. It returns one beyond the limit if there are more.

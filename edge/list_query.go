@@ -23,7 +23,7 @@ type listQuery struct {
 	brand  string // in lower case; empty: any
 	tags   []string
 	box    *box  // nil: the whole Earth
-	since  int64 // milliseconds since 1970; see changed
+	since  int64 // changed_since, in Unix milliseconds
 	change bool  // whether since is set
 	limit  int
 	after  shortline.StoreID

@@ -79,8 +79,9 @@ type LiveRegion struct {
 	URL  string `json:"url" doc:"Its base URL"`
 }
 
-// Elsewhere lists the other regions that live clients may go to when this node stops, best first. near is the location
-// that a client asked about, or nil if unknown. It must not block.
+// Elsewhere lists the regions that live clients may go to when this node stops, best first. It leaves out this node,
+// but may name another node of this region. near is the location that a client asked about, or nil if unknown. It must
+// not block.
 type Elsewhere interface {
 	Elsewhere(near *geo.Point) []LiveRegion
 }

@@ -60,7 +60,7 @@ type liveConn struct {
 	key     shortline.KeyID
 	only    shortline.StoreID // the one store that it may follow; "": any
 	sse     bool
-	plain   bool // server-sent events have no names
+	plain   bool // send server-sent events without names
 	outside bool // never send this client a loopback address
 
 	seen  atomic.Int64 // when data last arrived, in Unix nanoseconds

@@ -18,8 +18,8 @@ const ageEvery = 10 * time.Second
 // partPause is the least time between two parts of a round.
 const partPause = 5 * time.Millisecond
 
-// inParts spreads a round over n things across a time. Parts have about size things, or more where the time is too
-// short for that. It does not wait after the last part, and returns the pause that it left out.
+// inParts splits n items into parts and calls do for each part, at even intervals within the duration over. A part has
+// about size items, or more if time is short. inParts does not pause after the last part, and returns the interval.
 func inParts(ctx context.Context, n, size int, over time.Duration, do func(part, parts int)) time.Duration {
 	parts := max(1, min(n/size, int(over/partPause)))
 	rest := over / time.Duration(parts)

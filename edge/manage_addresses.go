@@ -12,7 +12,7 @@ import (
 
 // AddressesAnswer is the answer to GET /v1/addresses.
 type AddressesAnswer struct {
-	URLs []string `json:"urls" doc:"The advertised base URL and those of the machine's networks. None has been tried"`
+	URLs []string `json:"urls" doc:"The advertised base URL, and URLs on the machine's networks. All are untested"`
 }
 
 // getAddresses answers GET /v1/addresses.

@@ -17,7 +17,7 @@ const (
 // DaysAnswer is the answer to GET /v1/stores/{id}/days.
 type DaysAnswer struct {
 	ID       shortline.StoreID `json:"id" doc:"The store's id"`
-	Timezone string            `json:"timezone" doc:"The store's own clock"`
+	Timezone string            `json:"timezone" doc:"The store's time zone"`
 	Hours    []PastHour        `json:"hours" doc:"Every hour in order; the last is the current one"`
 }
 

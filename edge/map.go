@@ -25,12 +25,12 @@ const (
 type MapAnswer struct {
 	Region   string    `json:"region" doc:"The region that answered"`
 	AsOf     time.Time `json:"as_of" doc:"The answer holds all that was committed up to then"`
-	Complete bool      `json:"complete" doc:"false: there are more stores than limit, and none is listed. Ask for a smaller bbox, or draw /v1/heatmap"`
-	IDs      []string  `json:"ids" doc:"The nth entries of all lists are those of one store; the order means nothing"`
+	Complete bool      `json:"complete" doc:"false if there are more stores than limit. Then none is listed: use a smaller bbox or /v1/heatmap"`
+	IDs      []string  `json:"ids" doc:"The nth entries of all lists belong to one store. Stores are not sorted"`
 	Lat      []float64 `json:"lat" doc:"Degrees, rounded to five decimals (a metre)"`
 	Lng      []float64 `json:"lng" doc:"Longitudes, rounded like lat"`
-	WaitS    []*int    `json:"wait_s" doc:"Expected seconds until somebody who joins now is served; null while the store is closed, and where nothing can be said"`
-	Usual    []bool    `json:"usual" doc:"Whether the wait rests on what is usual at this hour alone, without a report"`
+	WaitS    []*int    `json:"wait_s" doc:"Expected wait now, in seconds; null if unknown or the store is closed"`
+	Usual    []bool    `json:"usual" doc:"Whether the wait is just the usual one for this hour, without a report"`
 	Open     []*bool   `json:"open" doc:"Whether it is open now; null where nobody can tell"`
 }
 

@@ -41,7 +41,8 @@ func (s *Server) fetchExtras(ctx context.Context, pos *position, sc *scratch) {
 	}
 }
 
-// loadExtras reads those of sc.missing. If a row is newer than its record, the token covers it and it is not cached.
+// loadExtras reads the extras of the stores in sc.missing. If a row is newer than its record, loadExtras raises the
+// token to cover it and does not cache it.
 func (s *Server) loadExtras(ctx context.Context, pos *position, sc *scratch) error {
 	ctx, cancel := context.WithTimeout(ctx, s.cfg.ReadLimit)
 	defer cancel()

@@ -11,8 +11,8 @@ import (
 // The types below provide the schemas of the live messages, which are encoded by hand.
 
 type liveCommand struct {
-	Op     string     `json:"op" enum:"subscribe,unsubscribe,ping" doc:"unsubscribe alone gives up everything"`
-	Stores []string   `json:"stores,omitempty" maxItems:"200" doc:"The ids of stores to follow, or to give up"`
+	Op     string     `json:"op" enum:"subscribe,unsubscribe,ping" doc:"unsubscribe alone ends all subscriptions"`
+	Stores []string   `json:"stores,omitempty" maxItems:"200" doc:"The ids of stores to follow or unfollow"`
 	Lat    float64    `json:"lat,omitempty" minimum:"-90" maximum:"90" doc:"Latitude of a place; it replaces the last"`
 	Lng    float64    `json:"lng,omitempty" minimum:"-180" maximum:"180" doc:"Longitude of that place"`
 	Radius liveRadius `json:"radius,omitempty" doc:"Metres around it, or a text such as 2km; 5km where absent"`
@@ -31,7 +31,7 @@ type LiveLine struct {
 	ID            string     `json:"id" doc:"The store's id"`
 	Length        *int       `json:"length" minimum:"0" doc:"People waiting, as last reported; null without a report"`
 	UpdatedAt     *time.Time `json:"updated_at" doc:"When the length was observed"`
-	ReportedWaitS int        `json:"reported_wait_s,omitempty" doc:"The wait, where that was reported and no length"`
+	ReportedWaitS int        `json:"reported_wait_s,omitempty" doc:"The wait, if reported instead of a length"`
 	WaitS         *int       `json:"wait_s" doc:"Expected seconds to wait; null if not known, or the store is closed"`
 	WaitLowS      *int       `json:"wait_low_s" doc:"One of ten waits is shorter"`
 	WaitHighS     *int       `json:"wait_high_s" doc:"Nine of ten waits are shorter"`

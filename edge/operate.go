@@ -42,7 +42,7 @@ type VerbBody struct {
 	Reason  string         `json:"reason,omitempty" maxLength:"500" doc:"Why, for the history"`
 	DryRun  bool           `json:"dry_run,omitempty" doc:"Say what would happen and change nothing"`
 	Force   []regions.Rule `json:"force,omitempty" maxItems:"20" doc:"Rules to override, by name"`
-	Confirm string         `json:"confirm,omitempty" maxLength:"32" doc:"The region's name, for whatever is forced"`
+	Confirm string         `json:"confirm,omitempty" maxLength:"32" doc:"The region's name, to confirm an override"`
 }
 
 // SwitchoverBody asks for a planned change of the primary.
@@ -53,16 +53,16 @@ type SwitchoverBody struct {
 
 // FailoverBody asks for a change of the primary without the old one.
 type FailoverBody struct {
-	To            regions.ID `json:"to" minLength:"1" maxLength:"32" doc:"The region that is to become primary; of the standbys the one with the most wins"`
-	AllowDataLoss bool       `json:"allow_data_loss,omitempty" doc:"Also where acknowledged writes could be lost; needs confirm"`
+	To            regions.ID `json:"to" minLength:"1" maxLength:"32" doc:"The new primary. It first fetches any WAL that another standby has"`
+	AllowDataLoss bool       `json:"allow_data_loss,omitempty" doc:"May lose acknowledged writes; needs confirm"`
 	VerbBody
 }
 
 // SettingsBody asks to change the PostgreSQL settings of every region.
 type SettingsBody struct {
-	Set            map[string]string `json:"set,omitempty" maxProperties:"50" doc:"Values by name; an empty one takes a setting back"`
-	Restart        bool              `json:"restart,omitempty" doc:"Restart the standbys that wait for it, one after another"`
-	RestartPrimary bool              `json:"restart_primary,omitempty" doc:"Restart the primary's server, too; writes wait for that"`
+	Set            map[string]string `json:"set,omitempty" maxProperties:"50" doc:"Values by name; empty resets one"`
+	Restart        bool              `json:"restart,omitempty" doc:"Restart standbys that need it, one at a time"`
+	RestartPrimary bool              `json:"restart_primary,omitempty" doc:"Restart the primary too; writes wait"`
 }
 
 // HistoryAnswer lists what happened, newest first.

@@ -168,7 +168,7 @@ type Heatmap struct {
 	Type     string        `json:"type" enum:"FeatureCollection" doc:"The GeoJSON type"`
 	Res      int           `json:"res" minimum:"0" maximum:"7" doc:"The H3 resolution of the cells"`
 	AsOf     time.Time     `json:"as_of" doc:"The answer holds all that was committed up to then"`
-	Features []HeatFeature `json:"features" doc:"A cell each, those with the most people first"`
+	Features []HeatFeature `json:"features" doc:"One per cell, sorted by people, most first"`
 }
 
 // HeatFeature is one cell.
@@ -182,7 +182,7 @@ type HeatFeature struct {
 // HeatGeometry is a cell's outline.
 type HeatGeometry struct {
 	Type        string           `json:"type" enum:"Polygon" doc:"The GeoJSON type"`
-	Coordinates [][][2]longitude `json:"coordinates" doc:"Longitude and latitude. Across the antimeridian longitudes go on past 180, so that the outline is whole"`
+	Coordinates [][][2]longitude `json:"coordinates" doc:"Longitude and latitude. Longitudes pass 180 at the antimeridian, to keep the outline whole"`
 }
 
 // longitude is a coordinate with six decimals, a tenth of a metre.

@@ -18,7 +18,7 @@ import (
 
 // Problem is the body of every error answer, application/problem+json (RFC 9457).
 type Problem struct {
-	Type   string `json:"type" doc:"Kind of problem, a reference that this service resolves" example:"/problems/invalid-request"`
+	Type   string `json:"type" doc:"Kind of problem, as a link to this service" example:"/problems/invalid-request"`
 	Title  string `json:"title" doc:"The kind in words"`
 	Status int    `json:"status" doc:"The HTTP status"`
 	Detail string `json:"detail" doc:"What is wrong with this request, and what to do about it"`

@@ -27,16 +27,16 @@ const (
 type QueueState struct {
 	ID        shortline.StoreID `json:"id" doc:"The store's id"`
 	Length    *int              `json:"length" nullable:"true" minimum:"0" maximum:"1000000" doc:"People waiting, as last reported"`
-	WaitS     *int              `json:"wait_s" nullable:"true" doc:"Expected seconds until somebody who joins now is served; null while the store is closed, and where nothing can be said"`
+	WaitS     *int              `json:"wait_s" nullable:"true" doc:"Expected wait now, in seconds; null if unknown or the store is closed"`
 	WaitLowS  *int              `json:"wait_low_s" nullable:"true" doc:"One of ten waits is shorter"`
 	WaitHighS *int              `json:"wait_high_s" nullable:"true" doc:"Nine of ten waits are shorter"`
-	Basis     *string           `json:"basis" nullable:"true" doc:"What the waits rest on: report, report_and_usual (what is left of an old report, and what is usual at this hour), or usual"`
+	Basis     *string           `json:"basis" nullable:"true" doc:"The source of the waits: report, usual (the usual line for this hour), or report_and_usual (an old report blended with that)"`
 	UpdatedAt *time.Time        `json:"updated_at" nullable:"true" doc:"When the length was observed"`
 	AgeS      *int64            `json:"age_s" nullable:"true" doc:"Seconds since then"`
 	// ReportedWaitS is set only if a wait was reported.
-	ReportedWaitS *int       `json:"reported_wait_s,omitempty" doc:"The wait that was reported, where that and no length was; the length is then worked out from it"`
-	ClosedUntil   *time.Time `json:"closed_until,omitempty" doc:"The store has said that it takes nobody until then; absent otherwise"`
-	ClosesFirst   bool       `json:"closes_first,omitempty" doc:"The store closes before somebody who joins would be served; absent otherwise"`
+	ReportedWaitS *int       `json:"reported_wait_s,omitempty" doc:"The wait, if reported. length is derived from it"`
+	ClosedUntil   *time.Time `json:"closed_until,omitempty" doc:"Set if the store said it takes nobody until then"`
+	ClosesFirst   bool       `json:"closes_first,omitempty" doc:"Set only if the store closes before the wait ends"`
 }
 
 // queueState describes a store's line from q, which may not be in memory yet.
@@ -64,8 +64,8 @@ func queueState(id shortline.StoreID, sl *slot, a *attrs, q liveQueue, now time.
 type QueueAnswer struct {
 	QueueState
 	Applied bool   `json:"applied" doc:"Whether this update changed the stored queue"`
-	Reason  string `json:"reason,omitempty" doc:"Why it did not"`
-	Clamped bool   `json:"clamped" doc:"Whether the result was outside 0 to 1,000,000 and was brought back into it"`
+	Reason  string `json:"reason,omitempty" doc:"Why the update was not applied"`
+	Clamped bool   `json:"clamped" doc:"Whether the length had to be limited to the range 0 to 1,000,000"`
 }
 
 // queueAnswer describes the queue as the transaction left it. Memory may not have that queue yet, but supplies the
@@ -110,10 +110,10 @@ func (s *Server) getQueue(c echo.Context) error {
 // QueueBody is the JSON of one update: exactly one of length, delta, wait_s and closed_until.
 type QueueBody struct {
 	Length      ReportedLength `json:"length,omitzero" doc:"How many people wait; null takes the last report back"`
-	Delta       *int           `json:"delta,omitempty" minimum:"-1000000" maximum:"1000000" doc:"How many came (or went, negative)"`
-	WaitS       *int           `json:"wait_s,omitempty" minimum:"0" maximum:"86400" doc:"The wait in seconds of somebody who joins, where nobody counts heads"`
-	ClosedUntil *string        `json:"closed_until,omitempty" doc:"The store takes nobody until then, whatever its hours say: a time, or today for the rest of this day. A time that has passed opens it again"`
-	ObservedAt  *string        `json:"observed_at,omitempty" format:"date-time" doc:"When the store saw it; now where absent. A length older than the stored one is not applied"`
+	Delta       *int           `json:"delta,omitempty" minimum:"-1000000" maximum:"1000000" doc:"How many people joined; negative if they left"`
+	WaitS       *int           `json:"wait_s,omitempty" minimum:"0" maximum:"86400" doc:"The wait in seconds, for stores that do not count people"`
+	ClosedUntil *string        `json:"closed_until,omitempty" doc:"Closes the store until this time, regardless of its hours. Send today for the rest of the day. A past time reopens it"`
+	ObservedAt  *string        `json:"observed_at,omitempty" format:"date-time" doc:"When the line was observed; now if absent. A length older than the stored one is not applied"`
 }
 
 // ReportedLength is a length, or null.

@@ -18,8 +18,8 @@ import (
 // RouteAnswer is the answer to GET /v1/route.
 type RouteAnswer struct {
 	Regions     []RouteRegion `json:"regions" doc:"In the order in which this client should try them"`
-	Client      RouteClient   `json:"client" doc:"Where the client is taken to be"`
-	Explanation string        `json:"explanation" doc:"Why the first is the first"`
+	Client      RouteClient   `json:"client" doc:"The client's assumed location"`
+	Explanation string        `json:"explanation" doc:"Why the first region was chosen"`
 	Region      string        `json:"region" doc:"The region that answered"`
 }
 
@@ -27,8 +27,8 @@ type RouteAnswer struct {
 type RouteClient struct {
 	Lat    float64 `json:"lat" minimum:"-90" maximum:"90" doc:"Latitude in degrees"`
 	Lng    float64 `json:"lng" minimum:"-180" maximum:"180" doc:"Longitude in degrees"`
-	Source string  `json:"source" enum:"query,header,geoip,region" doc:"What it was taken from: the coordinates of the request, a header of a trusted proxy, the client's address, or nothing but this node's own region"`
-	Header string  `json:"header,omitempty" doc:"The header's name, where it was one"`
+	Source string  `json:"source" enum:"query,header,geoip,region" doc:"The source of the location: the request's coordinates, a trusted proxy's header, the client's address, or else this node's region"`
+	Header string  `json:"header,omitempty" doc:"The header's name, if source is header"`
 	Addr   string  `json:"addr,omitempty" doc:"The client's address as this node knows it"`
 }
 
@@ -39,7 +39,7 @@ type RouteRegion struct {
 	Health    string     `json:"health" enum:"healthy,unhealthy" doc:"Whether any of its nodes is ready"`
 	State     string     `json:"state" enum:"active,draining,drained" doc:"Only an active region takes clients"`
 	URL       string     `json:"url" doc:"Base URL; empty where none is known"`
-	Use       bool       `json:"use" doc:"Whether it is fit for this client now; the others are there in case that nothing else is left"`
+	Use       bool       `json:"use" doc:"Whether it suits this client now. If not, it is only a last resort"`
 	Why       string     `json:"why" doc:"Why, in words"`
 }
 
@@ -56,32 +56,32 @@ type RegionsAnswer struct {
 type RegionInfo struct {
 	Name        regions.ID `json:"name" doc:"The region's name"`
 	Role        string     `json:"role" enum:"primary,standby,witness" doc:"The primary takes writes; a witness votes"`
-	State       string     `json:"state" enum:"active,draining,drained" doc:"What it is there for; clients are not sent to one that is draining or drained"`
+	State       string     `json:"state" enum:"active,draining,drained" doc:"Only an active region takes clients"`
 	Health      string     `json:"health" enum:"healthy,unhealthy" doc:"Whether any of its nodes is ready"`
 	Lat         float64    `json:"lat" minimum:"-90" maximum:"90" doc:"Latitude in degrees"`
 	Lng         float64    `json:"lng" minimum:"-180" maximum:"180" doc:"Longitude in degrees"`
 	URL         string     `json:"url" doc:"Base URL; empty where none is known"`
 	LagS        float64    `json:"lag_s" minimum:"0" doc:"How far its most advanced node may be behind the primary"`
-	RTTMS       *float64   `json:"rtt_ms" nullable:"true" doc:"Estimated round trip from the node that answered; null where it is not known"`
+	RTTMS       *float64   `json:"rtt_ms" nullable:"true" doc:"Estimated round trip from this node; null if unknown"`
 	Load        float64    `json:"load" minimum:"0" doc:"Part of its capacity in use; 0 where no capacity is set"`
-	CapacityRPS float64    `json:"capacity_rps" minimum:"0" doc:"Requests a second that it is meant to bear; 0 where it is not set"`
-	Spill       float64    `json:"spill" minimum:"0" maximum:"1" doc:"Share of the clients nearest to it that are sent elsewhere"`
+	CapacityRPS float64    `json:"capacity_rps" minimum:"0" doc:"Its capacity in requests a second; 0 if not set"`
+	Spill       float64    `json:"spill" minimum:"0" maximum:"1" doc:"Share of its nearest clients sent elsewhere"`
 	Nodes       []NodeInfo `json:"nodes" doc:"The region's nodes"`
 }
 
 // NodeInfo is one node of a region.
 type NodeInfo struct {
 	Name    string   `json:"name" doc:"The node's name"`
-	Health  string   `json:"health" enum:"healthy,starting,unhealthy,stopping,dead,flapping,silent" doc:"How it is"`
+	Health  string   `json:"health" enum:"healthy,starting,unhealthy,stopping,dead,flapping,silent" doc:"Its health"`
 	Reason  string   `json:"reason,omitempty" doc:"Why it is not healthy"`
 	URL     string   `json:"url" doc:"Base URL; empty where none is known"`
 	Addrs   []string `json:"addrs,omitempty" doc:"Its public addresses, for DNS"`
 	Version string   `json:"version" doc:"The version of its program"`
 	LagS    float64  `json:"lag_s" minimum:"0" doc:"Seconds that it may be behind the primary"`
-	RTTMS   float64  `json:"rtt_ms" minimum:"0" doc:"Estimated round trip from the node that answered; 0 where it is not known"`
+	RTTMS   float64  `json:"rtt_ms" minimum:"0" doc:"Estimated round trip from the answering node; 0 if unknown"`
 	LoadRPS float64  `json:"load_rps" minimum:"0" doc:"Requests a second"`
-	SkewMS  float64  `json:"skew_ms" doc:"How far its clock is ahead of that of the node that answered"`
-	AgeS    float64  `json:"age_s" minimum:"0" doc:"Seconds since it told of itself"`
+	SkewMS  float64  `json:"skew_ms" doc:"How far its clock is ahead of the answering node's"`
+	AgeS    float64  `json:"age_s" minimum:"0" doc:"Seconds since its last status report"`
 }
 
 // regionRoutes are the calls about regions.

@@ -132,8 +132,8 @@ func (s *steering) through(c echo.Context, base string, err error) error {
 	return err
 }
 
-// helpers returns the base URLs of the nodes to relay to, one per region. This region comes first, then the nearest fit
-// ones. Nodes with stale memory come last, because they may have lost their database too.
+// helpers returns the base URLs of the nodes to relay to, one per region. This region comes first, then the others in
+// the order of a route. Nodes with stale memory come last, because they may have lost their database too.
 func (s *steering) helpers() []string {
 	v := s.look()
 	places := []*regions.Place{v.Place(s.region)}

@@ -277,8 +277,8 @@ func New(cfg Config, deps Deps) (*Server, error) {
 	traced := s.tracedEdge(e, deps.Tracing)
 	compressed := compress(traced)
 	s.public = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		// Programs usually ask for no compression and skip the wrapper. So do live updates, which are small and must go
-		// out at once.
+		// Programs usually ask for no compression, so they skip the wrapper. Live updates always skip it, because they
+		// are small and must go out at once.
 		switch {
 		case strings.HasPrefix(r.URL.Path, "/v1/live"):
 			e.ServeHTTP(w, r)

@@ -56,7 +56,7 @@ func (w lineWords) Summary() string {
 	return joinFilled(" · ", joinFilled(": ", w.Label, w.Wait), w.Source, w.Late, w.Opening)
 }
 
-// waitWords says "no wait" only if hardly anybody has one.
+// waitWords describes the wait. It says "no wait" only if nine of ten waits are shorter than roundS.
 func waitWords(p phrases, l *line) (wait, span string) {
 	lowS, highS := l.bounds()
 	low, high := lowS/60, (highS+59)/60

@@ -258,7 +258,7 @@ func (s *steering) better(r *http.Request, h http.Header, fixed bool) string {
 		return ""
 	}
 	h[headerNearest], h[headerNearestURL] = []string{string(best.Place.ID)}, []string{base}
-	// Clients drop the key on a redirect to another host.
+	// A request with a key gets only the hint, because clients drop the key on a redirect to another host.
 	if s.cfg.Steer != SteerRedirect || fixed || len(r.Header["Authorization"]) > 0 ||
 		own != nil && own.Fault == regions.Fit && best.Distance+s.cfg.Margin > own.Distance {
 		s.steered.WithLabelValues("hint").Inc()

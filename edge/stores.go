@@ -78,9 +78,9 @@ func etag(rev uint64, learned uint32, o *opening) string {
 // StoreAnswer is one store with its current opening.
 type StoreAnswer struct {
 	shortline.Store
-	Open     *bool      `json:"open" nullable:"true" doc:"Whether it is open now; null where its hours are not known, or whether today is a holiday on which they depend"`
-	OpensAt  *time.Time `json:"opens_at" nullable:"true" doc:"When it opens next, on its own clock; null while it is open, and where that is not within two weeks or not known"`
-	ClosesAt *time.Time `json:"closes_at" nullable:"true" doc:"When it closes, on its own clock; null while it is closed, and where that is not within two weeks or not known"`
+	Open     *bool      `json:"open" nullable:"true" doc:"Whether it is open now; null if its hours are unknown, or depend on a holiday that is unknown"`
+	OpensAt  *time.Time `json:"opens_at" nullable:"true" doc:"Next opening, in the store's time zone; null if open, unknown or over two weeks away"`
+	ClosesAt *time.Time `json:"closes_at" nullable:"true" doc:"Next closing, in the store's time zone; null if closed, unknown or over two weeks away"`
 }
 
 // answerOf builds the response for a store from the database.
