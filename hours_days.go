@@ -283,7 +283,7 @@ func (p *hoursParser) lastDate(from hoursDate) (to hoursDate, err error) {
 // days reads weekdays and holidays. Weekdays that follow a holiday after a blank or colon match only on such a holiday.
 func (p *hoursParser) days(r *hoursRule, has hoursParts) error {
 	all := hoursDays{weekdays: everyDay}
-	holiday, only := all, all // holiday is read but not yet added; only restricts the weekdays
+	holiday, only := all, all // the holiday that is not yet added, and the filter for weekdays
 	add := func() {
 		if holiday.holidays != 0 {
 			r.days = append(r.days, holiday)
@@ -333,7 +333,7 @@ func (p *hoursParser) days(r *hoursRule, has hoursParts) error {
 
 const everyDay = 1<<7 - 1
 
-// weekdays reads a weekday or a range of weekdays. The argument only may restrict them to holidays.
+// weekdays reads a weekday or a range of weekdays. If only has holidays, the weekdays match just on those.
 func (p *hoursParser) weekdays(r *hoursRule, only hoursDays) error {
 	from := p.tok().n
 	p.skip(1)

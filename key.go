@@ -36,13 +36,13 @@ type Key struct {
 	Name   string  `json:"name" doc:"Who or what the key is for"`
 	Scopes []Scope `json:"scopes" doc:"What it may do: queue:write, stores:write, read, admin"`
 	// Stores limits ScopeQueueWrite to these; empty means all.
-	Stores []StoreID `json:"stores,omitempty" doc:"The stores that queue:write is for; all where absent"`
+	Stores []StoreID `json:"stores,omitempty" doc:"Limits queue:write to these stores; all if absent"`
 	// Hash is the SHA-256 of the secret. The secret has 160 random bits, so a slow hash would add nothing.
 	Hash      [sha256.Size]byte `json:"-"`
 	CreatedAt time.Time         `json:"created_at" doc:"When it was made"`
 	RevokedAt *time.Time        `json:"revoked_at,omitempty" doc:"When it was revoked, if it was"`
 	// ExpiresAt is when the key expires. Nil means never.
-	ExpiresAt *time.Time `json:"expires_at,omitempty" doc:"When it ends by itself; never where absent"`
+	ExpiresAt *time.Time `json:"expires_at,omitempty" doc:"When it expires; never if absent"`
 	// LastUsedAt is when the key was last used, to the hour. Nil means that no use is known.
 	LastUsedAt *time.Time `json:"last_used_at,omitempty" doc:"When it was last used, to the hour"`
 	Rev        uint64     `json:"-"`

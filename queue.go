@@ -67,7 +67,7 @@ type QueueResult struct {
 
 // Apply computes the result of u on the stored queue, which is nil if it was never reported. now is the time of the
 // commit. These rules are implemented only here:
-//   - An absolute length older than the stored one is not applied.
+//   - An absolute length or a withdrawal that was observed before the stored length is not applied.
 //   - An observation more than MaxClockSkew in the future is not applied.
 //   - Any other delta applies to the stored length, and never moves the time of observation back.
 //

@@ -63,10 +63,10 @@ type Store struct {
 	Lng     float64  `json:"lng" doc:"Longitude in degrees, -180 to 180"`
 	Address *Address `json:"address,omitempty" doc:"The postal address"`
 	// Timezone is an IANA name such as "America/New_York". If it is empty, the store's location determines the zone.
-	Timezone string `json:"timezone,omitempty" doc:"An IANA name such as America/New_York; by default that of the place"`
+	Timezone string `json:"timezone,omitempty" doc:"An IANA name such as America/New_York; by default from lat and lng"`
 	// TimezoneDerived says that Timezone was derived from the location. Only responses set it. If a client sends it
 	// back, Timezone is ignored.
-	TimezoneDerived bool `json:"timezone_derived,omitempty" doc:"timezone was not given: it is that of the place. Sent back like this, it stays so"`
+	TimezoneDerived bool `json:"timezone_derived,omitempty" doc:"timezone comes from lat and lng. If you send this back, timezone is ignored"`
 	// Hours is in OpenStreetMap's opening_hours form. ParseHours lists the supported syntax.
 	Hours string   `json:"hours,omitempty" doc:"In OpenStreetMap's opening_hours syntax: Mo-Fr 08:00-18:00; PH off"`
 	Tags  []string `json:"tags,omitempty" doc:"Up to 32 labels to filter by, such as wifi"`
@@ -75,7 +75,7 @@ type Store struct {
 	ServiceS float64 `json:"service_s,omitempty" doc:"Mean seconds to serve one person; by default learned, or 60"`
 	// ServiceLearned says that ServiceS was learned (Queue.LearnedS). Only responses set it. If a client sends it back,
 	// ServiceS is ignored.
-	ServiceLearned bool `json:"service_learned,omitempty" doc:"service_s was not given: it is learned from the store's own reports. Sent back like this, it stays so"`
+	ServiceLearned bool `json:"service_learned,omitempty" doc:"service_s is learned from reports. If you send this back, service_s is ignored"`
 }
 
 // Limits of a store's fields.
