@@ -72,8 +72,8 @@ func checkUntagged(h http.Header) error {
 func conditionParams() []*huma.Param {
 	return []*huma.Param{
 		{Name: "If-Match", In: "header", Schema: &huma.Schema{Type: huma.TypeString},
-			Description: "Write only if nobody has changed the store since this ETag; `*`: only if it exists. " +
-				"Reports, opening and closing do not count as changes"},
+			Description: "Write only if the store has not changed since this ETag. " +
+				"`*`: write only if the store exists. Reports, opening and closing do not count as changes"},
 		{Name: "If-None-Match", In: "header", Schema: &huma.Schema{Type: huma.TypeString},
 			Description: "`*`: write only if the store does not exist. With an ETag: only if it has changed since"},
 	}

@@ -85,22 +85,22 @@ var asParameters = strings.NewReplacer("--map ", "map=", "--sheet ", "sheet=", "
 func importParams() []*huma.Param {
 	text := func() *huma.Schema { return &huma.Schema{Type: huma.TypeString} }
 	return []*huma.Param{
-		{Name: "map", In: "query", Description: "Which column or property a field is read from, as `field=column`: " +
-			"`map=id=Branch`. Repeat it for more. With no column the field is left out", Explode: ptr(true),
+		{Name: "map", In: "query", Description: "Maps a field to a column or property, as `field=column`: " +
+			"`map=id=Branch`. Repeat it for more fields. An empty column name leaves the field out", Explode: ptr(true),
 			Schema: &huma.Schema{Type: huma.TypeArray, Items: text()}},
 		{Name: "sheet", In: "query",
-			Description: "Name or number of a workbook's sheet; the first one with a table where absent",
+			Description: "The name or number of a workbook's sheet. The default is the first sheet with a table",
 			Schema:      text()},
 		{Name: "id_from", In: "query",
-			Description: "Fields of which ids are made where no column has them, separated by commas: `name,postcode`",
+			Description: "The fields used to make ids if the file has none, separated by commas: `name,postcode`",
 			Schema:      text()},
 	}
 }
 
 func importBody() *huma.RequestBody {
 	b := &huma.RequestBody{Required: true, Content: map[string]*huma.MediaType{},
-		Description: "Any file of stores: CSV, an Excel workbook, JSON, one JSON store a line, GeoJSON, KML. " +
-			"Its content decides; the media type counts where that leaves it open."}
+		Description: "A file of stores: CSV, an Excel workbook, JSON, one JSON store per line, GeoJSON, KML or GPX. " +
+			"The format is detected from the content. The media type is used only if the content is ambiguous."}
 	for kind := range importTypes {
 		// Set the format as an extension. With Format "binary", huma would add application/octet-stream.
 		file := &huma.Schema{Type: huma.TypeString, Extensions: map[string]any{"format": "binary"}}

@@ -25,7 +25,7 @@ const (
 	// insightAge is how long a response about history may be cached. Shared caches keep it only if the request had no
 	// key.
 	insightAge = "max-age=60"
-	aboutAge   = "May be kept for a minute, unless reads need a key"
+	aboutAge   = "May be cached for a minute, unless reads need a key"
 	// scoreEvery is how often a node replays the history of one random store to score the forecasts.
 	scoreEvery = 2 * time.Second
 )

@@ -147,24 +147,25 @@ func (r *record) changedSince(since, watched int64) bool {
 func listParams() []*huma.Param {
 	text := func() *huma.Schema { return &huma.Schema{Type: huma.TypeString} }
 	return []*huma.Param{
-		{Name: "brand", In: "query", Description: "Only stores of this brand, upper or lower case", Schema: text()},
+		{Name: "brand", In: "query", Description: "Only stores of this brand. Case is ignored", Schema: text()},
 		{Name: "tag", In: "query",
-			Description: "Only stores with this tag; repeat it to ask for several at once (at most 8)",
+			Description: "Only stores with this tag. Repeat it to require up to 8 tags",
 			Explode:     ptr(true),
 			Schema:      &huma.Schema{Type: huma.TypeArray, Items: text(), MaxItems: ptr(maxTagFilters)}},
 		{Name: "bbox", In: "query",
-			Description: "`west,south,east,north` in degrees; west may be greater than east, across the antimeridian",
-			Schema:      text()},
+			Description: "`west,south,east,north` in degrees. " +
+				"West is greater than east if the box crosses the antimeridian",
+			Schema: text()},
 		{Name: "changed_since", In: "query", Schema: &huma.Schema{Type: huma.TypeString, Format: "date-time"},
-			Description: "Only stores whose own data changed at this time or later, and in `deleted` those that were " +
-				"deleted. Queues do not count. A node knows the changes since it started; " +
-				"of an earlier time it lists every store. " +
-				"With more filters a store that does not pass them any more is not named"},
-		{Name: "limit", In: "query", Description: "How many stores a page has at most; it may have fewer",
+			Description: "Only stores that changed at or after this time. Deleted stores are listed in `deleted`. " +
+				"Queue reports do not count as changes. A node knows only the changes since it started. " +
+				"For an earlier time, it lists every store. " +
+				"A store that no longer matches your other filters is not listed"},
+		{Name: "limit", In: "query", Description: "The maximum number of stores per page. A page may have fewer",
 			Schema: &huma.Schema{
 				Type: huma.TypeInteger, Minimum: ptr(1.0), Maximum: ptr(float64(maxListed)), Default: defaultListed,
 			}},
-		{Name: "cursor", In: "query", Description: "The `next_cursor` of the page before, with the same filters",
+		{Name: "cursor", In: "query", Description: "The previous page's `next_cursor`. Keep the filters the same",
 			Schema: text()},
 		consistencyParam(),
 	}

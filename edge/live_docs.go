@@ -3,16 +3,16 @@ package edge
 import "github.com/danielgtaylor/huma/v2"
 
 const aboutLive = "Messages are JSON text. The client sends a `LiveCommand`, and the node sends a `LiveEvent`.\n\n" +
-	"A subscription names stores or a place. It is answered by `LiveSubscribed`, which says how they are now. " +
-	"Then each change brings a `LiveQueue`. A client that reads slowly gets the newest value of each store. " +
+	"A subscription names stores or a place. The node answers with their current state in `LiveSubscribed`. " +
+	"Then it sends a `LiveQueue` for each change. A slow client gets the newest value of each store. " +
 	"After a lost connection, subscribe again with the last `token`.\n\n" +
 	"Close codes: 1001 the node stops; 1002 not a WebSocket frame; 1003 a binary message; 1007 not UTF-8; " +
 	"1008 too many messages, or the key was revoked; 1009 a message over 16 KiB.\n\n" +
 	"Browsers cannot send a key as a header here. They offer the subprotocols `shortline` and `key.KEY`."
 
-const aboutEvents = "The `data` of each event is a `LiveEvent`, as on the WebSocket. Its name is that of the member " +
-	"`event`. Name stores with `store`, or a place, or both.\n\n" +
-	"The stream begins with how everything is now. With `Last-Event-ID` the node first waits up to 2 seconds " +
+const aboutEvents = "The `data` of each event is a `LiveEvent`, as on the WebSocket. The event's name is its " +
+	"member `event`. Name stores with `store`, or a place, or both.\n\n" +
+	"The stream begins with the current state. With `Last-Event-ID`, the node first waits up to 2 seconds " +
 	"to catch up with that event. Values in between are not sent again."
 
 func liveSocketParams() []*huma.Param {
@@ -24,7 +24,7 @@ func liveSocketParams() []*huma.Param {
 	return []*huma.Param{header("Upgrade", "`websocket`"), header("Connection", "`Upgrade`"),
 		header("Sec-WebSocket-Version", "`13`"),
 		header("Sec-WebSocket-Key", "16 random bytes in base64"),
-		header("Sec-WebSocket-Protocol", "`shortline`, and with it `key.KEY` where a key cannot be sent otherwise")}
+		header("Sec-WebSocket-Protocol", "`shortline`, plus `key.KEY` if you cannot send an Authorization header")}
 }
 
 func liveEventsParams() []*huma.Param {
@@ -44,6 +44,6 @@ func liveEventsParams() []*huma.Param {
 		&huma.Param{Name: "events", In: "query", Example: "message",
 			Description: "`message` sends events without names, so that `EventSource.onmessage` gets all of them",
 			Schema:      &huma.Schema{Type: huma.TypeString, Enum: []any{"named", "message"}, Default: "named"}},
-		&huma.Param{Name: "Last-Event-ID", In: "header", Description: "The id of the last event that came",
+		&huma.Param{Name: "Last-Event-ID", In: "header", Description: "The id of the last event received",
 			Schema: &huma.Schema{Type: huma.TypeString}})
 }

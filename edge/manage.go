@@ -17,8 +17,8 @@ func (s *Server) manageRoutes() []route {
 		Type: huma.TypeInteger, Minimum: ptr(1.0), Maximum: ptr(float64(maxPastDays)), Default: defaultPastDays}}
 	return []route{
 		{http.MethodGet, "/v1/lines", s.getLines, operation{
-			id: "getLines", tag: "Queues", summary: "Every store's line, beside what is usual",
-			description: "In columns, from memory, for up to 100,000 stores. GET /v1/stores has their names.",
+			id: "getLines", tag: "Queues", summary: "Every store's current and usual line",
+			description: "Returns up to 100,000 stores from memory, in columns. GET /v1/stores has their names.",
 			params:      []*huma.Param{consistencyParam()}, scope: shortline.ScopeStoresWrite,
 			answer: LinesAnswer{}, token: true,
 			problems: []problemKind{kindMalformed, kindTokenLost, kindNotReady, kindBehind, kindTimeout}}},

@@ -95,9 +95,9 @@ func emptyDocument(build string) *huma.OpenAPI {
 			{Name: "Find", Description: "Which store near me has the shortest line?"},
 			{Name: "Queues", Description: "Live queue lengths."},
 			{Name: "Live", Description: "Queues as they change."},
-			{Name: "Insight", Description: "What queues usually are, and what they will be."},
+			{Name: "Insight", Description: "Usual queues and forecasts."},
 			{Name: "Stores", Description: "The stores themselves."},
-			{Name: "Regions", Description: "Which region to use, and how each is."},
+			{Name: "Regions", Description: "Which region to use, and the state of each."},
 			{Name: "Service", Description: "The node and its keys."},
 		},
 		Components: &huma.Components{Schemas: newRegistry(), Responses: map[string]*huma.Response{},
@@ -154,10 +154,10 @@ func (r *route) parameters() []*huma.Param {
 		all = append(all, ptr(*p))
 	}
 	if r.doc.token && r.method == http.MethodGet {
-		all = append(all, textParam("header", headerToken, "The token of an earlier answer; this one is not older"))
+		all = append(all, textParam("header", headerToken, "A token from an earlier answer, to read nothing older"))
 	}
 	if r.steerable() {
-		all = append(all, textParam("query", steeredParam, "Set by a redirect, so that there is no second one"))
+		all = append(all, textParam("query", steeredParam, "Set by a redirect, to prevent a second redirect"))
 	}
 	return all
 }

@@ -62,7 +62,7 @@ var liveEventSchemas = []struct {
 	name, event, about string
 	members            any
 }{
-	{"LiveSubscribed", "subscribed", "How the stores are now. It comes again when others are the nearest.", struct {
+	{"LiveSubscribed", "subscribed", "The stores' current state. Sent again when the nearest stores change.", struct {
 		Stores  []followedStore `json:"stores" doc:"The stores; for a place, the nearest first"`
 		Missing []string        `json:"missing,omitempty" doc:"Ids of stores that do not exist; they are followed too"`
 		Area    followedArea    `json:"area,omitzero" doc:"The place, where one was asked for"`

@@ -18,17 +18,17 @@ import (
 var aboutHeaders = map[string]string{
 	headerRegion:            "The region that answered",
 	headerRequestID:         "The caller's request id, or a new one",
-	headerToken:             "Send it back to see this or newer, at any node",
+	headerToken:             "Send it to any node to read data that is at least this new",
 	headerNearest:           "A region that would serve this client better",
 	headerNearestURL:        "The base URL of that region",
-	headerRelayed:           "The region that passed the request on, because it could not serve it",
-	"Location":              "The same request at a region that is nearer",
+	headerRelayed:           "The region that relayed the request because it could not serve it",
+	"Location":              "The URL of the same request in a better region",
 	"WWW-Authenticate":      "How to send the API key",
 	"Upgrade":               "`websocket`",
 	"Sec-WebSocket-Version": "`13`",
-	"RateLimit":             "What is left of the limit, and in how many seconds there is more",
-	"RateLimit-Policy":      "The limit: so many requests in so many seconds",
-	"Retry-After":           "Seconds after which to try again",
+	"RateLimit":             "The requests left, and the seconds until more are allowed",
+	"RateLimit-Policy":      "The limit, as a number of requests per number of seconds",
+	"Retry-After":           "Seconds to wait before a retry",
 }
 
 // problemHeaders are the headers that come with a status.
@@ -60,7 +60,7 @@ func (d *document) responses(r *route) map[string]*huma.Response {
 	}
 	if r.steerable() {
 		maps.Copy(success.Headers, answerHeaders(headerNearest, headerNearestURL, headerRelayed))
-		all["307"] = d.share(http.StatusTemporaryRedirect, "Another region is nearer",
+		all["307"] = d.share(http.StatusTemporaryRedirect, "Another region serves this client better",
 			&huma.Response{Headers: answerHeaders(headerNearest, headerNearestURL, "Location")})
 	}
 	for name, description := range r.doc.headers {

@@ -90,9 +90,9 @@ func (s *Server) operateRoutes(guard echo.MiddlewareFunc) []route {
 	read := []problemKind{kindMalformed, kindNoLeader}
 	return []route{
 		{http.MethodGet, "/admin/v1/cluster", guard(bare(s.cluster)),
-			operation{id: "cluster", tag: "Regions", summary: "All regions as the control plane has them",
-				description: "Who is primary, who confirms writes, what each database says, what is under way, " +
-					"and what would happen if the primary region failed now.",
+			operation{id: "cluster", tag: "Regions", summary: "The control plane's view of all regions",
+				description: "Shows which region is primary, which regions confirm writes, each database's status " +
+					"and any running operation. It also shows what would happen if the primary region failed now.",
 				scope: shortline.ScopeAdmin, answer: regions.Cluster{}, problems: read}},
 		{http.MethodGet, "/admin/v1/regions/:region/explain", guard(bare(s.explain)),
 			operation{id: "explainRegion", tag: "Regions", summary: "Why a region can or cannot be primary now",
@@ -103,28 +103,31 @@ func (s *Server) operateRoutes(guard echo.MiddlewareFunc) []route {
 				scope: shortline.ScopeAdmin, answer: HistoryAnswer{}, problems: read}},
 		{http.MethodGet, "/admin/v1/settings", guard(bare(s.settings)),
 			operation{id: "settings", tag: "Regions", summary: "Settings of every region's PostgreSQL",
-				description: "Those that were changed for all regions, and those of which a standby needs as much " +
-					"as the primary.",
+				description: "Lists the settings that were changed for all regions. " +
+					"It also lists those that must be at least as high on a standby as on the primary.",
 				scope: shortline.ScopeAdmin, answer: regions.SettingsAnswer{}, problems: append(read, kindRefused)}},
 		{http.MethodPost, "/admin/v1/settings", guard(bare(s.settings)),
 			operation{id: "changeSettings", tag: "Regions", summary: "Change settings of every region's PostgreSQL",
-				description: "Does the next step, in the order that leaves every standby able to take over. " +
-					"Send the same again until `did` is empty.",
+				description: "Performs the next step of the change. The order of steps keeps every standby able to " +
+					"take over. Repeat the request until `did` is empty.",
 				body: jsonBody(SettingsBody{}), scope: shortline.ScopeAdmin, answer: regions.SettingsAnswer{},
 				problems: problems}},
 		verb("/admin/v1/regions/:region/drain", regions.VerbDrain, "Take a region out of service",
-			"Its clients are sent elsewhere, it stops confirming writes, and then it is drained.", VerbBody{}, region),
+			"The region's clients are sent elsewhere, and it stops confirming writes. Then it is drained.",
+			VerbBody{}, region),
 		verb("/admin/v1/regions/:region/undrain", regions.VerbUndrain, "Put a region back into service",
-			"Also lets a region become primary again that came back from a failure.", VerbBody{}, region),
-		verb("/admin/v1/regions/:region/rebuild", regions.VerbRebuild, "Copy the database of a standby region anew",
-			"Answers once it has begun; the cluster shows how far it is.", VerbBody{}, region),
+			"If the region has recovered from a failure, this also allows it to become primary again.",
+			VerbBody{}, region),
+		verb("/admin/v1/regions/:region/rebuild", regions.VerbRebuild, "Rebuild a standby region's database",
+			"Makes a new copy of the database. Returns once that has started. `/admin/v1/cluster` shows the progress.",
+			VerbBody{}, region),
 		verb("/admin/v1/switchover", regions.VerbSwitchover, "Move the primary to another region, without loss",
-			"Answers once it has begun; its end is in the history.", SwitchoverBody{}),
+			"Returns once the operation has started. `/admin/v1/history` shows how it ended.", SwitchoverBody{}),
 		verb("/admin/v1/failover", regions.VerbFailover, "Make another region primary while the old one is gone",
-			"Answers once it has begun; its end is in the history.", FailoverBody{}),
-		verb("/admin/v1/pause", regions.VerbPause, "Let no failover happen by itself", "", VerbBody{}),
-		verb("/admin/v1/resume", regions.VerbResume, "Let failovers happen by themselves again", "", VerbBody{}),
-		verb("/admin/v1/ack", regions.VerbAck, "Acknowledge the last automatic failover, so that another may come",
+			"Returns once the operation has started. `/admin/v1/history` shows how it ended.", FailoverBody{}),
+		verb("/admin/v1/pause", regions.VerbPause, "Pause automatic failover", "", VerbBody{}),
+		verb("/admin/v1/resume", regions.VerbResume, "Resume automatic failover", "", VerbBody{}),
+		verb("/admin/v1/ack", regions.VerbAck, "Acknowledge the last automatic failover, to allow another",
 			"", VerbBody{}),
 	}
 }

@@ -39,60 +39,62 @@ type problemKind struct {
 
 var (
 	kindMalformed = problemKind{"malformed-request", 400, "The request cannot be read",
-		"Mend what errors names: a parameter that is unknown, missing, given twice or not of its type, or a body " +
-			"that is not JSON."}
+		"Fix the fields listed in errors. " +
+			"A parameter may be unknown, missing, repeated or of the wrong type, or the body may not be JSON."}
 	kindInvalid = problemKind{"invalid-request", 422, "The request is not acceptable",
-		"The request could be read, but a value is out of its range. Each is named in errors."}
+		"The request is well formed, but a value is out of range. The member errors lists each such value."}
 	kindUnauthorized = problemKind{"unauthorized", 401, "An API key is needed",
-		"Send the header Authorization: Bearer KEY. Keys are made with: shortline keys create."}
+		"Send the header Authorization: Bearer KEY. To create a key, run: shortline keys create."}
 	kindForbidden = problemKind{"forbidden", 403, "The API key does not allow this",
 		"Use a key with the scope that detail names, or one that covers this store."}
 	kindNotFound = problemKind{"not-found", 404, "Not found",
 		"Check the id and the path."}
 	kindMethod = problemKind{"method-not-allowed", 405, "Method not allowed",
-		"The header Allow names the methods that this path has."}
+		"The Allow header lists the methods of this path."}
 	kindTokenLost = problemKind{"token-lost", 409, "The token's write is lost",
-		"What the token stands for is not in this history and never will be. Drop the token and read again."}
+		"The token refers to a write that is not in this history and never will be. Drop the token and read again."}
 	kindPrecondition = problemKind{"precondition-failed", 412, "If-Match or If-None-Match does not hold",
 		"Nothing was written. Read the store again, redo your change, and send it with the new ETag."}
 	kindUpgrade = problemKind{"upgrade-required", 426, "A WebSocket is needed",
-		"Open it as a WebSocket (ws:// or wss://), version 13; or use GET /v1/live/sse, which is plain HTTP."}
+		"Connect with a WebSocket (ws:// or wss://), version 13. Or use GET /v1/live/sse, which is plain HTTP."}
 	kindTooManyConnections = problemKind{"too-many-connections", 429, "Too many live connections",
-		"Close some, or follow more stores on each."}
+		"Close some connections, or follow more stores on each."}
 	kindTooManyMessages = problemKind{"too-many-messages", 429, "Too many messages on a live connection",
-		"Send fewer: up to 200 stores fit into one message."}
+		"Send fewer messages. One message can name up to 200 stores."}
 	kindRateLimited = problemKind{"rate-limited", 429, "Too many requests",
-		"Wait as long as Retry-After says, and send fewer: many queues fit into one POST /v1/queues, and changes " +
-			"come over GET /v1/live. A key has a limit of its own."}
+		"Wait Retry-After seconds, and send fewer requests. Report many queues in one POST /v1/queues, and follow " +
+			"changes with GET /v1/live. Each API key has its own limit."}
 	kindTooLarge = problemKind{"too-large", 413, "The request is too large",
 		"Send less at a time; detail names the limit."}
 	kindMedia = problemKind{"unsupported-media-type", 415, "Unsupported media type",
 		"Send the Content-Type that detail names."}
 	kindIdempotency = problemKind{"idempotency-mismatch", 422, "Idempotency-Key used before with another body",
-		"Use a new key for a new request; send the very same body to retry one."}
+		"Use a new Idempotency-Key for each new request. To retry a request, send exactly the same body."}
 	kindInternal = problemKind{"internal", 500, "Internal error",
-		"It is in the node's log under the X-Request-Id of the answer."}
+		"Search the node's log for the X-Request-Id of the answer."}
 	kindOverloaded = problemKind{"overloaded", 503, "Too many writes are waiting",
 		"Nothing was written. Try again after Retry-After seconds."}
 	kindNotReady = problemKind{"not-ready", 503, "This node is not ready",
-		"It is starting or stopping, or has not read its database for a while. Try again after Retry-After " +
-			"seconds, or ask another node."}
+		"The node is starting or stopping, has not read its database for a while, or has no room for more live " +
+			"connections. Try again after Retry-After seconds, or ask another node."}
 	kindBehind = problemKind{"behind-token", 503, "This node has not caught up",
-		"It does not hold what the token or strong consistency asks for yet. Try again, or read with " +
-			"consistency=eventual."}
+		"The node does not yet have the writes that the token or strong consistency requires. " +
+			"Try again, or read with consistency=eventual."}
 	kindStoreUnavailable = problemKind{"store-unavailable", 503, "The store cannot be reached",
 		"Nothing was changed. Try again after Retry-After seconds."}
 	kindTimeout = problemKind{"timeout", 503, "Took too long",
 		"Narrow the search (a smaller radius, fewer filters) or try again."}
 	kindNoPrimary = problemKind{"no-primary", 503, "No primary region at the moment",
-		"Nothing was written. Try again after Retry-After seconds; reads go on."}
+		"Nothing was written. Try again after Retry-After seconds. Reads with consistency=eventual still work."}
 	kindRefused = problemKind{"refused", 409, "A rule refuses this",
-		"Nothing was changed. The rule says what speaks against it; some may be overridden with force, a reason " +
-			"and the region's name as confirm."}
+		"Nothing was changed. The member blockers gives the reasons. " +
+			"You can override some rules: send force, a reason, and the region's name as confirm."}
 	kindNoLeader = problemKind{"no-leader", 503, "The control plane has no leader at the moment",
-		"Nothing was changed. Try again after Retry-After seconds; if it lasts, a majority of the voters is missing."}
+		"Nothing was changed. Try again after Retry-After seconds. " +
+			"If the problem lasts, a majority of the voters is missing."}
 	kindUnknown = problemKind{"outcome-unknown", 504, "The outcome is unknown",
-		"The write may or may not have happened. Retry with the same Idempotency-Key to learn which."}
+		"The write may or may not have happened. Retry with the same Idempotency-Key to find out. " +
+			"After an operation on regions, check GET /admin/v1/history instead."}
 )
 
 // problemKinds lists every kind, for the documentation.

@@ -69,7 +69,7 @@ func formAsJSON(form string) (body []byte, key string, err error) {
 func queueRequestBody() *huma.RequestBody {
 	body, form := jsonBody(QueueBody{}), bodySchema(QueueBody{})
 	form.Properties["key"] = &huma.Schema{Type: huma.TypeString,
-		Description: "The API key, for devices that cannot send the header Authorization"}
+		Description: "The API key, for devices that cannot send an Authorization header"}
 	body.Content[echo.MIMEApplicationForm] = &huma.MediaType{Schema: form}
 	return body
 }

@@ -93,9 +93,11 @@ func (s *Server) regionRoutes() []route {
 		{http.MethodGet, "/v1/route", s.getRoute, operation{
 			id: "route", tag: "Regions", summary: "The regions in the order this client should use them",
 			answer: RouteAnswer{},
-			description: "By great-circle distance among the regions that are healthy, " +
-				"not drained and not overloaded. Without `lat` and `lng` the client's place is taken from headers of " +
-				"a trusted proxy, else from its address, else it is this node's region; `client.source` says which.",
+			description: "Usable regions come first, sorted by great-circle distance. " +
+				"Regions that are down, drained or far behind come last. An overloaded region sends some of its " +
+				"clients to the next one. Without `lat` and `lng`, the client's location comes from a trusted " +
+				"proxy's headers, or else from its IP address. If both fail, this node's region is used. " +
+				"`client.source` names the source.",
 			params: []*huma.Param{
 				{Name: "lat", In: "query", Description: "Latitude of the client in degrees; goes with `lng`",
 					Schema: number(-90, 90)},
@@ -104,9 +106,9 @@ func (s *Server) regionRoutes() []route {
 			problems: []problemKind{kindMalformed, kindInvalid}}},
 		{http.MethodGet, "/v1/regions", bare(s.getRegions), operation{
 			id: "regions", tag: "Regions", summary: "Every region as this node sees it", answer: RegionsAnswer{},
-			description: "Role, state, health, lag and nodes of every region. " +
-				"What one node sees is a hint and may be some seconds old; " +
-				"which region takes writes is decided elsewhere.",
+			description: "Lists the role, state, health, lag and nodes of every region. " +
+				"One node's view is only a hint and may be a few seconds old. " +
+				"It does not decide which region takes writes.",
 			problems: []problemKind{kindMalformed}}},
 	}
 }
@@ -120,7 +122,7 @@ func (s *Server) explainRoutes(guard echo.MiddlewareFunc) []route {
 	}
 	return []route{{http.MethodGet, "/admin/v1/route", guard(s.explainRoute), operation{
 		id: "explainRoute", tag: "Regions",
-		summary: "The regions in the order that a client at a place or address is given", scope: shortline.ScopeAdmin,
+		summary: "The order of regions for a given location or IP address", scope: shortline.ScopeAdmin,
 		answer: RouteAnswer{},
 		params: []*huma.Param{
 			text("lat", "Latitude in degrees; goes with `lng`"), text("lng", "Longitude in degrees; goes with `lat`"),

@@ -41,23 +41,25 @@ func (s *Server) tillKeyRoutes() []route {
 	guard := func(next echo.HandlerFunc) echo.HandlerFunc { return s.audited(s.require(scope)(next)) }
 	return []route{
 		{http.MethodPost, "/v1/till-keys", guard(bare(s.createTillKeys)), operation{
-			id: "createTillKeys", tag: "Stores", summary: "Make a till key for each of some stores", scope: scope,
-			description: "A till key may report, read and follow the queue of one store, and read that store. " +
-				"All keys are made, or none. A `seed` makes a retry safe: the same API key, seed and store " +
-				"get the same till key again, as it is now. Without a seed every request makes new keys.",
+			id: "createTillKeys", tag: "Stores", summary: "Make till keys, one per store", scope: scope,
+			description: "A till key can read one store, and report, read and follow its queue. " +
+				"Either all keys are made, or none. A `seed` makes retries safe: the same API key, seed and store " +
+				"return the same till key, in its current state. Without a seed, every request makes new keys.",
 			body: jsonBody(TillKeysRequest{}), answer: NewKeysAnswer{}, status: 201, token: true,
 			problems: writeProblems(kindTooLarge, kindMedia, kindBehind, kindTokenLost)}},
 		{http.MethodGet, "/v1/till-keys", guard(s.listTillKeys), operation{
 			id: "listTillKeys", tag: "Stores", summary: "List the till keys of a store", scope: scope,
-			description: "Oldest first, ended ones too, without their secrets. The store may have been deleted.",
+			description: "Lists the keys oldest first, without their secrets. " +
+				"Expired and revoked keys are included. It also works for a deleted store.",
 			params: []*huma.Param{{Name: "store", In: "query", Required: true, Description: "The id of the store",
 				Schema: &huma.Schema{Type: huma.TypeString}}, consistencyParam()},
 			answer: KeysAnswer{}, token: true,
 			problems: []problemKind{kindMalformed, kindInvalid, kindNotReady, kindBehind, kindTokenLost}}},
 		{http.MethodPost, "/v1/till-keys/:id/rotate", guard(s.withKey(tillKey, s.rotateKey)), operation{
-			id: "rotateTillKey", tag: "Stores", summary: "Make a successor of a till key", scope: scope,
-			description: "The new key is for the same store. The old one ends after `overlap_s`.",
-			body:        optionalBody(RotateRequest{}), answer: NewKeyAnswer{}, status: 201, token: true,
+			id: "rotateTillKey", tag: "Stores", summary: "Rotate a till key", scope: scope,
+			description: "Creates a new key for the same store. " +
+				"The old key expires after `overlap_s` seconds, unless its own expiry comes first.",
+			body: optionalBody(RotateRequest{}), answer: NewKeyAnswer{}, status: 201, token: true,
 			problems: writeProblems(kindNotFound, kindTooLarge, kindMedia)}},
 		{http.MethodDelete, "/v1/till-keys/:id", guard(s.withKey(tillKey, s.revokeKey)), operation{
 			id: "revokeTillKey", tag: "Stores", summary: "Revoke a till key", scope: scope,

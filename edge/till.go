@@ -40,9 +40,9 @@ func (s *Server) tillRoutes() []route {
 				kindMalformed, kindInvalid, kindNotFound, kindTokenLost, kindNotReady, kindBehind}}},
 		{http.MethodPost, "/v1/stores/:id/till", s.postTaps, operation{
 			id: "postTaps", tag: "Queues", summary: "Send a till's taps", scope: shortline.ScopeQueueWrite,
-			description: "Applies taps in order, in one transaction. The Idempotency-Key belongs to the store, " +
-				"so a retry may use another API key. A tap that was made offline, or over a minute ago, is skipped " +
-				"if the queue has a newer report. A closing that is over is skipped too.",
+			description: "Applies taps in order, in one transaction. The Idempotency-Key belongs to the store, so a " +
+				"retry may use another API key. A tap that was made offline, or over a minute ago, is skipped if the " +
+				"queue has a newer report. A closing that has already ended is skipped too.",
 			params: []*huma.Param{idempotencyParam()}, body: jsonBody(tapsBody{}),
 			answer: TillState{}, token: true, headers: map[string]string{"Idempotent-Replayed": aboutReplay},
 			problems: writeProblems(kindNotFound, kindTooLarge, kindMedia, kindIdempotency, kindBehind)}},
