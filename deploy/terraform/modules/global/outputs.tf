@@ -11,16 +11,16 @@ output "db_profiles" {
 }
 
 output "autoscaling_role" {
-  description = "Role with which Auto Scaling uses the keys."
+  description = "Role that lets Auto Scaling use the KMS keys."
   value       = aws_iam_service_linked_role.autoscaling.arn
 }
 
 output "kms_key_arns" {
-  description = "Key of each region, for secrets, volumes, logs and topics."
+  description = "KMS key of each region, for secrets, volumes, logs and topics."
   value       = { for region in keys(var.regions) : region => aws_kms_key.secrets[region].arn }
 }
 
 output "secret_arns" {
-  description = "Secret of each region; its value is put there by an operator."
+  description = "Secret of each region. An operator sets its value."
   value       = { for region in keys(var.regions) : region => aws_secretsmanager_secret.region[region].arn }
 }

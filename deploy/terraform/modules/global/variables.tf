@@ -1,5 +1,5 @@
 variable "name" {
-  description = "Name of the deployment: shortline's --deployment, and the beginning of the names of what is made."
+  description = "Name of the deployment. It is Shortline's --deployment and the prefix of resource names."
   type        = string
   validation {
     condition     = can(regex("^[a-z][a-z0-9-]{1,23}$", var.name))
@@ -8,7 +8,7 @@ variable "name" {
 }
 
 variable "regions" {
-  description = "Shortline's name of each region, its AWS region, and the bucket of its log. A witness has no bucket."
+  description = "The AWS region and log bucket of each region, keyed by its Shortline name. A witness has no bucket."
   type = map(object({
     aws_region = string
     bucket     = optional(string)
@@ -26,7 +26,7 @@ variable "regions" {
 }
 
 variable "secrets_recovery_days" {
-  description = "How long a deleted secret can be brought back, 7 to 30 days."
+  description = "Days during which a deleted secret can be restored, 7 to 30."
   type        = number
   default     = 30
   validation {
@@ -36,19 +36,25 @@ variable "secrets_recovery_days" {
 }
 
 variable "package_bucket_arn" {
-  description = "ARN of the bucket from which machines fetch the Debian package (package_url beginning with s3://); null: they fetch it by https."
+  description = <<-EOT
+    ARN of the bucket that holds the Debian package, if package_url begins with s3://. Leave it null if machines fetch
+    the package over HTTPS.
+  EOT
   type        = string
   default     = null
 }
 
 variable "tags" {
-  description = "Tags of everything that takes tags."
+  description = "Tags for all resources that support them."
   type        = map(string)
   default     = {}
 }
 
 variable "dns" {
-  description = "latency: records by latency, with health checks, in Route 53. delegate: Shortline's own DNS answers for the domain. none: neither."
+  description = <<-EOT
+    How clients find a region. latency: Route 53 latency records with health checks. delegate: Shortline's own DNS
+    servers answer for the domain. none: the module creates no DNS records.
+  EOT
   type        = string
   default     = "latency"
   validation {
@@ -58,7 +64,7 @@ variable "dns" {
 }
 
 variable "zone_id" {
-  description = "Hosted zone in Route 53 that the domain is in (its parent where it is delegated)."
+  description = "Route 53 hosted zone that contains the domain. If the domain is delegated, use its parent zone."
   type        = string
   default     = null
   validation {
@@ -68,7 +74,7 @@ variable "zone_id" {
 }
 
 variable "domain" {
-  description = "Name that clients use, such as stores.example.org."
+  description = "Domain name that clients use, such as stores.example.org."
   type        = string
   default     = null
   validation {
@@ -78,7 +84,7 @@ variable "domain" {
 }
 
 variable "endpoints" {
-  description = "Output endpoint of each region module, by region; without witnesses."
+  description = "The endpoint output of each region module, by region. Leave out witnesses."
   type = map(object({
     aws_region = string
     dns_name   = string
@@ -90,7 +96,7 @@ variable "endpoints" {
 }
 
 variable "alarm_topic_arn" {
-  description = "SNS topic in us-east-1 that is told when a health check fails; null: none."
+  description = "SNS topic in us-east-1 to notify when a health check fails or recovers. If null, none is notified."
   type        = string
   default     = null
 }

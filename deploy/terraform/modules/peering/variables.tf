@@ -4,7 +4,7 @@ variable "name" {
 }
 
 variable "from" {
-  description = "Output network of one region or witness: it asks for the peering."
+  description = "The network output of the region or witness that requests the peering."
   type = object({
     region          = string
     aws_region      = string
@@ -16,7 +16,7 @@ variable "from" {
 }
 
 variable "to" {
-  description = "Output network of the other."
+  description = "The network output of the region or witness that accepts the peering."
   type = object({
     region          = string
     aws_region      = string
@@ -32,7 +32,7 @@ variable "to" {
 }
 
 variable "tags" {
-  description = "Tags of everything that takes tags."
+  description = "Tags for all resources that support them."
   type        = map(string)
   default     = {}
 }

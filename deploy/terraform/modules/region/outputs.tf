@@ -1,5 +1,5 @@
 output "endpoint" {
-  description = "Where clients come in; for the global module."
+  description = "The load balancer that clients connect to. Pass it to the global module in endpoints."
   value = {
     aws_region = local.aws
     dns_name   = aws_lb.this.dns_name
@@ -10,7 +10,7 @@ output "endpoint" {
 }
 
 output "network" {
-  description = "For peering."
+  description = "The private network. Pass it to the peering module as from or to."
   value = {
     region          = var.region
     aws_region      = local.aws
@@ -22,7 +22,7 @@ output "network" {
 }
 
 output "voter" {
-  description = "The voter's machine: aws ssm start-session --target ID."
+  description = "The voter's machine. Connect with: aws ssm start-session --target ID."
   value       = { id = aws_instance.voter.id, address = local.voters[var.region] }
 }
 
@@ -32,7 +32,7 @@ output "database" {
 }
 
 output "alarm_topic_arn" {
-  description = "Topic that gets the alarms of this region."
+  description = "SNS topic that receives this region's alarms."
   value       = aws_sns_topic.alarms.arn
 }
 

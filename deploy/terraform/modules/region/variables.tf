@@ -1,5 +1,5 @@
 variable "name" {
-  description = "Name of the deployment, the same everywhere."
+  description = "Name of the deployment. It must be the same in all regions."
   type        = string
   validation {
     condition     = can(regex("^[a-z][a-z0-9-]{1,23}$", var.name))
@@ -8,7 +8,7 @@ variable "name" {
 }
 
 variable "region" {
-  description = "Shortline's name of this region; one of topology."
+  description = "Shortline's name for this region. It must be a key of topology."
   type        = string
   validation {
     condition     = contains(keys(var.topology), var.region)
@@ -17,7 +17,10 @@ variable "region" {
 }
 
 variable "topology" {
-  description = "All regions, the witness included, the same everywhere: where they are and their private networks, from which the fixed addresses of voters and databases follow."
+  description = <<-EOT
+    The location and private network of every region, including the witness. It must be the same in all regions. The
+    fixed addresses of voters and databases are derived from these networks.
+  EOT
   type = map(object({
     aws_region = string
     cidr       = string # /16 to /20
@@ -62,7 +65,10 @@ variable "topology" {
 }
 
 variable "first_region" {
-  description = "The region whose database is made new; the others begin as copies of it. Only looked at by machines without data."
+  description = <<-EOT
+    The region that creates a new database. The other regions start as copies of it. Machines that already have data
+    ignore this value.
+  EOT
   type        = string
   validation {
     condition     = try(!var.topology[var.first_region].witness, false)
@@ -71,27 +77,27 @@ variable "first_region" {
 }
 
 variable "instance_profiles" {
-  description = "Outputs node_profiles and db_profiles of the global module for this region."
+  description = "This region's entries in the global module's node_profiles and db_profiles outputs."
   type        = object({ node = string, db = string })
 }
 
 variable "autoscaling_role" {
-  description = "Output autoscaling_role of the global module."
+  description = "The global module's autoscaling_role output."
   type        = string
 }
 
 variable "kms_key_arn" {
-  description = "Output kms_key_arns of the global module for this region."
+  description = "This region's entry in the global module's kms_key_arns output."
   type        = string
 }
 
 variable "secret_arn" {
-  description = "Output secret_arns of the global module for this region."
+  description = "This region's entry in the global module's secret_arns output."
   type        = string
 }
 
 variable "bucket" {
-  description = "Name of the bucket to make for the database's log and backups."
+  description = "Name of the bucket to create for the database's log and backups."
   type        = string
   validation {
     condition     = can(regex("^[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]$", var.bucket))
@@ -100,7 +106,7 @@ variable "bucket" {
 }
 
 variable "package_url" {
-  description = "Where machines fetch the Debian package of Shortline: https://… or s3://…"
+  description = "URL of Shortline's Debian package: https://… or s3://…"
   type        = string
   validation {
     condition     = can(regex("^(https|s3)://[^'\"\\s$`\\\\]+\\.deb$", var.package_url))
@@ -109,7 +115,7 @@ variable "package_url" {
 }
 
 variable "package_sha256" {
-  description = "SHA-256 of that package; another one is not installed."
+  description = "SHA-256 of the Debian package. Machines do not install a package with another checksum."
   type        = string
   validation {
     condition     = can(regex("^[0-9a-f]{64}$", var.package_sha256))
@@ -118,7 +124,7 @@ variable "package_sha256" {
 }
 
 variable "certificate_arn" {
-  description = "Certificate (ACM, this AWS region) for clients. null: plain HTTP on port 80, for tests."
+  description = "ACM certificate for clients, in this AWS region. If null, port 80 serves plain HTTP, for tests."
   type        = string
   default     = null
 }
@@ -133,7 +139,7 @@ variable "public_url" {
 }
 
 variable "client_cidrs" {
-  description = "Networks from which clients come."
+  description = "Networks that clients may connect from."
   type        = list(string)
   default     = ["0.0.0.0/0"]
   validation {
@@ -143,7 +149,11 @@ variable "client_cidrs" {
 }
 
 variable "monitoring_cidrs" {
-  description = "Private networks from which Prometheus reads metrics, at port 8081 of nodes and 8084 of the database; none: the machine itself alone. The network has to lead there (peering)."
+  description = <<-EOT
+    Private networks from which Prometheus may scrape metrics: port 8081 on nodes, 8084 on the database. Each network
+    needs a route to this region, such as a peering. If the list is empty, metrics can be read only on the machine
+    itself.
+  EOT
   type        = list(string)
   default     = []
   validation {
@@ -155,13 +165,16 @@ variable "monitoring_cidrs" {
 }
 
 variable "dns_zone" {
-  description = "Name for which the nodes answer DNS queries themselves (dns = \"delegate\" of the global module); null: they do not."
+  description = <<-EOT
+    Domain for which the nodes answer DNS queries. Use it with dns = "delegate" in the global module. If null, the nodes
+    do not serve DNS.
+  EOT
   type        = string
   default     = null
 }
 
 variable "nodes" {
-  description = "How many edge nodes, the voter included, and their machines (shortline plan)."
+  description = "Number of edge nodes, including the voter, and their machine size. See shortline plan."
   type = object({
     count         = optional(number, 3)
     instance_type = optional(string, "m7i.large")
@@ -175,7 +188,7 @@ variable "nodes" {
 }
 
 variable "database" {
-  description = "The machine of PostgreSQL, its volume, and what PostgreSQL may use (settings such as shared_buffers = \"2GB\")."
+  description = "PostgreSQL's machine, volume, backup retention and settings, such as shared_buffers = \"2GB\"."
   type = object({
     instance_type = optional(string, "r7i.large")
     volume_gib    = optional(number, 200)
@@ -208,7 +221,10 @@ variable "database" {
 }
 
 variable "redis" {
-  description = "Redis (ElastiCache in cluster mode): its machines, masters, and replicas of each; null: none, details then come from the database."
+  description = <<-EOT
+    Redis (ElastiCache in cluster mode): the node type, the number of masters, and the replicas per master. If null,
+    there is no Redis, and store details come from the database.
+  EOT
   type = object({
     node_type = optional(string, "cache.t4g.medium")
     masters   = optional(number, 3)
@@ -227,19 +243,25 @@ variable "redis" {
 }
 
 variable "nat_per_zone" {
-  description = "A NAT gateway in each zone; false: one for all, which is cheaper and can be lost with its zone."
+  description = <<-EOT
+    Whether each zone has its own NAT gateway. If false, all zones share one. That is cheaper, but the gateway fails if
+    its zone does.
+  EOT
   type        = bool
   default     = true
 }
 
 variable "deletion_protection" {
-  description = "Machines and the balancer cannot be deleted, by Terraform neither. The destroy runbook sets it to false first."
+  description = <<-EOT
+    Protects the voter, the database's machine and the load balancer from deletion, even by Terraform. The destroy
+    runbook sets it to false first.
+  EOT
   type        = bool
   default     = true
 }
 
 variable "alarm_emails" {
-  description = "Addresses that get alarms; each has to be confirmed by mail."
+  description = "Email addresses that receive alarms. Each recipient must confirm the subscription by email."
   type        = list(string)
   default     = []
   validation {
@@ -249,7 +271,7 @@ variable "alarm_emails" {
 }
 
 variable "log_days" {
-  description = "How long flow logs are kept."
+  description = "Days to keep flow logs."
   type        = number
   default     = 30
   validation {
@@ -259,7 +281,7 @@ variable "log_days" {
 }
 
 variable "tags" {
-  description = "Tags of everything that takes tags."
+  description = "Tags for all resources that support them."
   type        = map(string)
   default     = {}
 }

@@ -1,5 +1,5 @@
 output "network" {
-  description = "For peering."
+  description = "The private network. Pass it to the peering module as from or to."
   value = {
     region          = var.region
     aws_region      = local.aws
@@ -11,6 +11,6 @@ output "network" {
 }
 
 output "voter" {
-  description = "The witness: aws ssm start-session --target ID."
+  description = "The witness's machine. Connect with: aws ssm start-session --target ID."
   value       = { id = aws_instance.this.id, address = local.voters[var.region] }
 }

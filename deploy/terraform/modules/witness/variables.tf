@@ -1,5 +1,5 @@
 variable "name" {
-  description = "Name of the deployment, the same everywhere."
+  description = "Name of the deployment. It must be the same in all regions."
   type        = string
   validation {
     condition     = can(regex("^[a-z][a-z0-9-]{1,23}$", var.name))
@@ -8,7 +8,7 @@ variable "name" {
 }
 
 variable "region" {
-  description = "Shortline's name of this region; one of topology."
+  description = "Shortline's name for this region. It must be a key of topology."
   type        = string
   validation {
     condition     = try(var.topology[var.region].witness, false)
@@ -17,7 +17,10 @@ variable "region" {
 }
 
 variable "topology" {
-  description = "All regions, the witness included, the same everywhere: where they are and their private networks, from which the fixed addresses of voters and databases follow."
+  description = <<-EOT
+    The location and private network of every region, including the witness. It must be the same in all regions. The
+    fixed addresses of voters and databases are derived from these networks.
+  EOT
   type = map(object({
     aws_region = string
     cidr       = string # /16 to /20
@@ -51,22 +54,22 @@ variable "topology" {
 }
 
 variable "instance_profile" {
-  description = "Output node_profiles of the global module for the witness."
+  description = "The witness's entry in the global module's node_profiles output."
   type        = string
 }
 
 variable "kms_key_arn" {
-  description = "Output kms_key_arns of the global module for this region."
+  description = "This region's entry in the global module's kms_key_arns output."
   type        = string
 }
 
 variable "secret_arn" {
-  description = "Output secret_arns of the global module for this region."
+  description = "This region's entry in the global module's secret_arns output."
   type        = string
 }
 
 variable "package_url" {
-  description = "Where machines fetch the Debian package of Shortline: https://… or s3://…"
+  description = "URL of Shortline's Debian package: https://… or s3://…"
   type        = string
   validation {
     condition     = can(regex("^(https|s3)://[^'\"\\s$`\\\\]+\\.deb$", var.package_url))
@@ -75,7 +78,7 @@ variable "package_url" {
 }
 
 variable "package_sha256" {
-  description = "SHA-256 of that package; another one is not installed."
+  description = "SHA-256 of the Debian package. Machines do not install a package with another checksum."
   type        = string
   validation {
     condition     = can(regex("^[0-9a-f]{64}$", var.package_sha256))
@@ -84,7 +87,10 @@ variable "package_sha256" {
 }
 
 variable "monitoring_cidrs" {
-  description = "Private networks from which Prometheus reads metrics, at port 8081; none: the machine itself alone. The network has to lead there (peering)."
+  description = <<-EOT
+    Private networks from which Prometheus may scrape metrics on port 8081. Each network needs a route to the witness,
+    such as a peering. If the list is empty, metrics can be read only on the machine itself.
+  EOT
   type        = list(string)
   default     = []
   validation {
@@ -96,19 +102,19 @@ variable "monitoring_cidrs" {
 }
 
 variable "instance_type" {
-  description = "A witness does next to nothing."
+  description = "EC2 instance type. A small one is enough, because a witness does very little work."
   type        = string
   default     = "t3.micro"
 }
 
 variable "deletion_protection" {
-  description = "The machine cannot be deleted, by Terraform neither. The destroy runbook sets it to false first."
+  description = "Protects the machine from deletion, even by Terraform. The destroy runbook sets it to false first."
   type        = bool
   default     = true
 }
 
 variable "tags" {
-  description = "Tags of everything that takes tags."
+  description = "Tags for all resources that support them."
   type        = map(string)
   default     = {}
 }
