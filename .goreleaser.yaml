@@ -1,5 +1,5 @@
-# goreleaser release: a GitHub release of the last tag, on linux/amd64. H3 and SQLite are C, so for another kind of machine run
-# scripts/ship on one of it. What is packaged, and how, is scripts/ship's to know.
+# "goreleaser release" publishes the last tag on GitHub, for linux/amd64. scripts/ship decides what is packaged. H3 and
+# SQLite are C, so build for another platform by running scripts/ship there.
 version: 2
 project_name: shortline
 

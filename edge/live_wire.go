@@ -29,7 +29,7 @@ type liveWire interface {
 const sendBuffer = 16 << 10
 
 // unsentBuffer is how much of the send buffer may be unsent data. More may be in flight to a distant client that reads,
-// but little piles up for one that does not.
+// but little piles up for one that does not. The bound is soft: the kernel first fills a segment that it has begun.
 const unsentBuffer = 4 << 10
 
 // tcpWire bypasses net.Conn for writes, because that would park a goroutine for each slow client.

@@ -14,6 +14,9 @@ import (
 
 // storeWords is the text index of a state. The first search creates it, and from then on the feed puts every change
 // into it. Searches that wait for it take turns to read the other stores from the database.
+//
+// A million stores take about 110 MB, which shortline plan does not count, and over ten seconds to load. A search that
+// cannot wait that long gets 503.
 type storeWords struct {
 	textindex.Index
 	complete atomic.Bool

@@ -178,7 +178,8 @@ func (b *Plan) item(it *Item) (ItemResult, error) {
 	}
 }
 
-// update applies one queue update. All updates of a queue in one transaction share one change, so rev grows once.
+// update applies one queue update. All updates of a queue in one transaction share one change, so rev grows once. No
+// reader could see the states in between, and revs without gaps let tests notice a missed change.
 func (b *Plan) update(u *shortline.QueueUpdate) ItemResult {
 	s := b.Stores[u.ID]
 	if s == nil || !s.Live {

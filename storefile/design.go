@@ -13,8 +13,9 @@ package storefile
 // A node takes uploads, so it streams workbooks with archive/zip and encoding/xml. It needs each number with its cell's
 // format: 0.375 may be a time, and 2116 the postcode 02116.
 //
-// Rejected: neither excelize nor xlsxreader gives both. excelize takes five times the memory and silently stops at a
-// damaged sheet's end. xlsxreader loses cells without a position. tealeg/xlsx holds the whole sheet.
+// Rejected: neither excelize nor xlsxreader gives the full number together with its format. excelize takes five times
+// the memory and silently stops at a damaged sheet's end. xlsxreader loses cells without a position. tealeg/xlsx holds
+// the whole sheet.
 //
 // One unpacked file may have 1 GiB.
 //

@@ -1,8 +1,8 @@
 // Package peer carries calls between the nodes, database agents and controllers of one deployment. It uses HTTP/2 with
 // prior knowledge, keeps one connection per pair, and signs requests with the cluster key.
 //
-// It promises to refuse a request that is not signed with the key, was altered, is too old or is a replay. It does so
-// before anything acts on the body. It does not know what the requests mean.
+// It promises to refuse a request that is not signed with the key, was altered, is too old, or that this process has
+// seen before. It does so before anything acts on the body. It does not know what the requests mean.
 //
 // With an Identity, both ends also present certificates. Without one, nothing is encrypted and responses are not
 // signed, so the network between nodes must be private.

@@ -206,6 +206,9 @@ var (
 )
 
 // replayGuard remembers each sender's latest nonces, with one bit for each. It takes 1 KiB per sender.
+//
+// Another process, or this one after a restart, accepts a replay within Skew. A forwarded write still counts once,
+// because it has an idempotency key.
 type replayGuard struct {
 	mu      sync.Mutex
 	senders map[string]*replaySender // guarded by mu

@@ -1,6 +1,6 @@
-# Example prices for "shortline plan": on-demand list prices of AWS in us-east-1 (N. Virginia), Linux, US dollars, without tax,
-# as remembered in November 2025. They were not fetched from AWS, are not kept up to date, and other regions cost up to half as
-# much again. To plan for real: shortline plan --print-prices > prices.yaml, put your own in, shortline plan --prices prices.yaml
+# Example prices for "shortline plan": AWS on-demand list prices in us-east-1 (N. Virginia), for Linux, in US dollars
+# without tax. They are from memory, as of the date below, and are not kept up to date. Other regions cost up to 50 %
+# more. For a real plan, save "shortline plan --print-prices" to a file, enter your prices, and pass it to --prices.
 date: 2025-11-30
 source: AWS on-demand list prices, us-east-1, Linux, as examples; check them before you rely on them
 

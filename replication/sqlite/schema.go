@@ -101,7 +101,8 @@ ALTER TABLE queues ADD COLUMN served INTEGER NOT NULL DEFAULT 0;
 ALTER TABLE queues ADD COLUMN busy_ms INTEGER NOT NULL DEFAULT 0;
 ALTER TABLE changes ADD COLUMN learned_s REAL; -- QueueSet; NULL: not known
 `, `
--- What is known of a line beside its length (shortline.LineNotes as JSON); in the feed with QueueSet, which has the rev 0 where nothing else is new.
+-- The notes of a line (shortline.LineNotes as JSON). The feed carries them in a QueueSet, whose rev is 0 if nothing
+-- else changed.
 CREATE TABLE lines (
 	store INTEGER PRIMARY KEY,
 	body  TEXT NOT NULL

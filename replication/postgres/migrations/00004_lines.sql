@@ -1,6 +1,6 @@
 -- +goose Up
--- What is known of a line beside its length (shortline.LineNotes as JSON), with a row where something is; in the feed with QueueSet, which has the
--- rev 0 where nothing else is new. Reports do not touch it.
+-- The notes of a line (shortline.LineNotes as JSON). Only lines with notes have a row, and plain reports do not touch
+-- it. The feed carries notes in a QueueSet, whose rev is 0 if nothing else changed.
 CREATE TABLE shortline.lines (
 	store text COLLATE "C" PRIMARY KEY,
 	body  text NOT NULL

@@ -1,9 +1,10 @@
 -- +goose Up
--- Below each of these numbers every transaction of Shortline's own had ended when the row was written, whatever others of the server are still open
--- (replication/postgres/floor.go). Only the greatest one counts.
+-- When a row was written, all of Shortline's own transactions below its number had ended. Others on the server may
+-- still be open. Only the greatest number counts. See replication/postgres/floor.go.
 CREATE TABLE shortline.floors (
 	below xid8 PRIMARY KEY
 );
 
--- In which cluster and as which table the control row was made (replication/postgres/origin.go). NULL: nobody has looked yet.
+-- The cluster and table in which the control row was created, or NULL if no node has checked yet. See
+-- replication/postgres/origin.go.
 ALTER TABLE shortline.control ADD COLUMN origin text;
