@@ -10,6 +10,10 @@ func TestMutants(t *testing.T) {
 	edit := func(file, text, broken string) mutants.Edit {
 		return mutants.Edit{File: "regions/agent/" + file, Text: text, Broken: broken}
 	}
+	kept := func(setting string) mutants.Edit {
+		other := `!strings.HasPrefix(text, "` + setting + `")`
+		return edit("settings.go", other, "(mutated || "+other+")")
+	}
 	mutants.Check(t, []mutants.Mutant{
 		{
 			Name: "orders are not compared",
@@ -76,8 +80,13 @@ func TestMutants(t *testing.T) {
 		},
 		{
 			Name:  "a copy of a restored server ends where that one did",
-			Edits: []mutants.Edit{edit("settings.go", "(!a.isStandby() ||", "(mutated || !a.isStandby() ||")},
+			Edits: []mutants.Edit{kept("recovery_target")},
 			Tests: map[string]string{"TestCopyOfARestoredServer": "still not"},
+		},
+		{
+			Name:  "a copy of a restored server reads the archive",
+			Edits: []mutants.Edit{kept("restore_command")},
+			Tests: map[string]string{"TestCopyReadsNoArchive": "it went on after the detach"},
 		},
 		{
 			Name: "who lined up behind a standby counts as its copy",

@@ -332,6 +332,27 @@ func TestCopyOfARestoredServer(t *testing.T) {
 	}
 }
 
+// A restored server also keeps its restore_command. A copy does not use it, so its position is final after a detach.
+// The primary's own WAL folder serves as the archive here.
+func TestCopyReadsNoArchive(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, 2)
+	w.startAll()
+	a, b := w.ids[0], w.ids[1]
+	w.exec(a, "ALTER SYSTEM SET restore_command = 'cp "+filepath.Join(w.cfg[a].Dir, "data", "pg_wal")+"/%f %p'")
+	_, err := w.all[b].Rebuild(deadline(t), w.order(1, 1), a)
+	check(t, err)
+	w.await(b, "streaming", streams)
+	detached, err := w.all[b].Detach(deadline(t), w.order(2, 1))
+	check(t, err)
+	w.exec(a, "INSERT INTO public.t VALUES (1)")
+	_, err = w.all[b].Promote(deadline(t), w.order(2, 1), 2)
+	check(t, err)
+	if rows := w.query(b, "SELECT count(*) FROM public.t"); rows != "0" {
+		t.Errorf("it went on after the detach at %s, and has %s rows", detached.Position, rows)
+	}
+}
+
 // If the disk cannot hold two copies, the old one is removed first, provided that the primary has all of it.
 func TestRebuildWithoutRoom(t *testing.T) {
 	t.Parallel()

@@ -51,7 +51,7 @@ func (a *Agent) writeSettings(safe bool) error {
 			return err
 		}
 	}
-	if err := a.forgetTarget(); err != nil {
+	if err := a.forgetRestore(); err != nil {
 		return err
 	}
 	m := a.mem().get()
@@ -82,11 +82,12 @@ func (a *Agent) writeData(name, text string) error {
 	return a.tools.Own(path)
 }
 
-// forgetTarget removes a standby's recovery target. A copy of a server that was restored to a point in time would also
-// stop there, and be promoted.
-func (a *Agent) forgetTarget() error {
+// forgetRestore removes from a standby the settings that a restore leaves behind, and that copies inherit. With a
+// recovery target, the standby would stop there and be promoted. With restore_command it would read the archive, so its
+// position would not be final after a detach, and it could get WAL that its primary never sent.
+func (a *Agent) forgetRestore() error {
 	old, err := os.ReadFile(filepath.Join(a.cfg.Data, autoConf))
-	if os.IsNotExist(err) || err == nil && (!a.isStandby() || !strings.Contains(string(old), "recovery_target")) {
+	if os.IsNotExist(err) || err == nil && !a.isStandby() {
 		return nil
 	}
 	if err != nil {
@@ -94,9 +95,13 @@ func (a *Agent) forgetTarget() error {
 	}
 	left := ""
 	for line := range strings.Lines(string(old)) {
-		if !strings.HasPrefix(strings.TrimSpace(line), "recovery_target") {
+		text := strings.TrimSpace(line)
+		if !strings.HasPrefix(text, "recovery_target") && !strings.HasPrefix(text, "restore_command") {
 			left += line
 		}
+	}
+	if left == string(old) {
+		return nil
 	}
 	return a.writeData(autoConf, left)
 }
