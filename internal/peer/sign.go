@@ -58,7 +58,7 @@ func (k Keys) Fits(signature []byte, sum func(key []byte) []byte) (key []byte, o
 
 // ErrNoKey says that the cluster key is missing or too short.
 var ErrNoKey = fmt.Errorf(
-	"--cluster-key is missing or shorter than %d bytes; give every node of the cluster the same random one", MinKey)
+	"--cluster-key is missing or shorter than %d bytes: give every node of the cluster the same random one", MinKey)
 
 // Signer signs requests to other nodes. A nonce is a random sender name and a counter. So a receiver can detect replays
 // with one window per sender, and needs no list of all nonces.
