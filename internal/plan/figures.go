@@ -24,7 +24,7 @@ const (
 
 const (
 	bench    = "go run ./bench -parts "
-	live     = bench + "live (on a busy machine)"
+	live     = bench + "live"
 	sizes    = "docs/performance.md, Sizes"
 	estimate = "an estimate, not measured"
 )
@@ -41,23 +41,23 @@ func Figures() []Figure {
 		{"hours_per_year", 8760, "h/year", "", "definition", Constant},
 		{"hours_per_month", 730, "h/month", "what clouds bill by: 8,760 / 12", "definition", Constant},
 
-		{"read_cpu", 30.1e-6, "s",
+		{"read_cpu", 52.4e-6, "s",
 			"CPU of a node for a nearby search by HTTP, nearest 5 within 5 km of 1,000,000 stores",
 			bench + "http", Measured},
 		{"read_bytes", 1851, "B", "its answer", bench + "http", Measured},
 		{"header_bytes", 600, "B", "headers of HTTP, TLS and TCP that go with an answer", estimate, Estimated},
-		{"message_cpu", 23.2e-6, "s", "CPU of a node for a live message to one client", live, Measured},
+		{"message_cpu", 25.4e-6, "s", "CPU of a node for a live message to one client", live, Measured},
 		{"message_bytes", 176, "B", "a live message (110) with the headers of TLS, TCP and IP (66)",
 			"docs/live.md, A million people", Measured},
 		{"ping_cpu", 25e-6, "s", "CPU for a ping and a pong", "docs/live.md, A million people: an estimate", Estimated},
 		{"ping_every", 30, "s", "between two pings of a connection", "docs/live.md, A million people", Constant},
-		{"connection_bytes", 12.6 * 1024, "B",
-			"memory of a live connection: 7.9 KiB in the node, 4.7 KiB in the kernel", live, Measured},
+		{"connection_bytes", 14.6 * 1024, "B",
+			"memory of a live connection: 9.9 KiB in the node, 4.7 KiB in the kernel", live, Measured},
 		{"write_cpu", 143e-6, "s", "CPU of a node for an update that comes alone by HTTP",
 			bench + "writes (on a busy machine; 16 µs each where 500 come in a request)", Measured},
 		{"change_cpu", 6.5e-6, "s", "CPU of every node for a change from the feed",
 			bench + "updates", Measured},
-		{"store_bytes", 219, "B", "resident memory of a node for a store", bench + "index", Measured},
+		{"store_bytes", 222, "B", "resident memory of a node for a store", bench + "index", Measured},
 		{"details_bytes", 350, "B", "memory of a node for a store's name and address",
 			sizes, Measured},
 		{"details_cache", 256 << 20, "B", "bound of these: --details-cache", "shortline serve --help", Constant},
@@ -74,14 +74,14 @@ func Figures() []Figure {
 			"BenchmarkCommit in replication/postgres (on a busy machine)", Measured},
 		{"db_base", 2, "GiB", "memory of PostgreSQL and its machine beside the data", estimate, Estimated},
 		{"store_row", 418, "B", "a store in PostgreSQL, with indexes", sizes, Measured},
-		{"queue_row", 437, "B", "its queue, which changes all the time", sizes, Measured},
-		{"rollup_row", 151, "B", "an hour of a store that had updates", sizes, Measured},
+		{"queue_row", 485, "B", "its queue, which changes all the time", sizes, Measured},
+		{"rollup_row", 150, "B", "an hour of a store that had updates", sizes, Measured},
 		{"rollup_every", 1, "h", "", "docs/architecture.md", Constant},
 		{"change_row", 152, "B", "a change", sizes, Measured},
 		{"changes_kept", 1, "h", "changes: --feed-retention", "shortline serve --help", Constant},
 		{"idempotency_row", 367, "B", "an idempotency key", sizes, Measured},
 		{"keys_kept", 1, "day", "idempotency keys of clients", "docs/architecture.md", Constant},
-		{"log_bytes", 978, "B", "log (WAL) of an update with its own key, full-page images of the first touch included",
+		{"log_bytes", 923, "B", "log (WAL) of an update with its own key, full-page images of the first touch included",
 			sizes, Measured},
 		{"redis_bytes", 454, "B", "a store in Redis, with its key", sizes, Measured},
 		{"forward_bytes", 300, "B", "an update between regions", estimate, Estimated},

@@ -57,9 +57,9 @@ func TestSmallByHand(t *testing.T) {
 	near(t, p, "nodes_per_region", 6)
 	near(t, p, "node_connections", 100_000)
 	near(t, p, "nodes", 18)
-	near(t, p, "node_memory_needed", (314572800+10_000*219+10_000*350+100_000*12902.4)/0.75/1073741824)
-	near(t, p, "replication_peak", 2_608_000) // 333.33 × 978 B × 8
-	near(t, p, "redis_nodes", 18)             // three masters with a replica each in three regions
+	near(t, p, "node_memory_needed", (314572800+10_000*222+10_000*350+100_000*14950.4)/0.75/1073741824)
+	near(t, p, "replication_peak", 1000.0/3*923*8)
+	near(t, p, "redis_nodes", 18) // three masters with a replica each in three regions
 	near(t, p, "nodes_usd", 18*0.1008*730)
 	near(t, p, "rollups_year", 87_600_000) // 10,000 stores × 8,760 h, fewer than the 5,256,000,000 updates
 	near(t, p, "region_down", 0.365)
