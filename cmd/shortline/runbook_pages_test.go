@@ -29,7 +29,7 @@ var pages = []page{
 	{name: "sizing"},
 	{name: "slo", shell: "mkdir -p etc/prometheus",
 		cannot: map[string]string{"promtool": "make lint runs it over the same files"}},
-	{name: "install", shell: "printf 'listen: 127.0.0.1:0\nadmin-listen: 127.0.0.1:0\n' >serve.yaml"},
+	{name: "install", shell: "export SHORTLINE_LISTEN=127.0.0.1:0 SHORTLINE_ADMIN_LISTEN=127.0.0.1:0"},
 	{name: "exec-driver",
 		shell: "export SHORTLINE_CA_DIR=somebody; shortline ca init; shortline ca issue eu-west/node-1 --out tls; " +
 			"systemctl() { :; } # whose database is not ours"},
