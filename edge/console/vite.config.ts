@@ -1,12 +1,20 @@
-import { defineConfig } from "vite";
+import { defineConfig, type Plugin } from "vite";
 import { apps } from "./scripts/apps.ts";
 
 // A node to develop against: bin/shortline serve --demo --simulate. The page is then at http://localhost:5173.
 const node = "http://127.0.0.1:8080";
 
+// The development server ignores the build's "external". It must be told that the client exists; the proxy serves it.
+const servedClient: Plugin = {
+  name: "served-client",
+  apply: "serve",
+  resolveId: (id) => (id === "/shortline.js" ? id : null),
+  load: (id) => (id === "/shortline.js" ? "" : null),
+};
+
 export default defineConfig({
   base: "./", // a proxy may serve the node under a path
-  plugins: [apps()],
+  plugins: [apps(), servedClient],
   build: {
     outDir: "dist",
     target: "es2022",
@@ -33,7 +41,7 @@ export default defineConfig({
   },
   server: {
     proxy: Object.fromEntries(
-      ["/v1", "/admin", "/shortline.js", "/docs", "/openapi.json"]
+      ["/v1", "/admin", "/shortline.js", "/streets/", "/docs", "/openapi.json"]
         .map((path) => [path, { target: node, ws: true, changeOrigin: true }]),
     ),
   },
