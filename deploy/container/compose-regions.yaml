@@ -5,7 +5,7 @@
 #
 # The nodes answer at http://127.0.0.1:8080 (us-east), 8180 (eu-west) and 8280 (ap-southeast). The first admin key:
 #
-#   docker compose -f deploy/container/compose-regions.yaml cp us-east-node:/var/lib/shortline/admin.key -
+#   docker compose -f deploy/container/compose-regions.yaml cp us-east-node:/var/lib/shortline/admin.key - | tar xO
 #
 # This setup is for demos and for trying failovers ("docker compose kill us-east-node us-east-db"). One machine is a
 # single point of failure. In production, run each region in its own location (docs/operations/regions.md,
@@ -92,7 +92,7 @@ services:
     build: {<<: *build, target: db}
     user: root # to set each file's owner
     cap_drop: [ALL]
-    cap_add: [CHOWN, DAC_OVERRIDE]
+    cap_add: [CHOWN, DAC_OVERRIDE, FOWNER] # FOWNER: to change the mode of a file that it gave away
     entrypoint: [sh, -ec]
     command:
       - |

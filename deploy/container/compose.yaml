@@ -31,7 +31,7 @@ x-node: &node
   tmpfs: [/tmp]
   environment:
     SHORTLINE_LISTEN: ":8080"
-    SHORTLINE_POSTGRES: postgres://shortline:${SHORTLINE_DB_PASSWORD:?export it first; make one with openssl rand -hex 32}@db/shortline
+    SHORTLINE_POSTGRES: postgres://shortline:${SHORTLINE_DB_PASSWORD:?export it first; see compose.yaml}@db/shortline
     SHORTLINE_REDIS: redis:6379
   healthcheck:
     # The image has no shell, so the check is a query.
