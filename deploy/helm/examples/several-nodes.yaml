@@ -16,7 +16,7 @@ ingress:
   tls: [{secretName: stores-example-org, hosts: [stores.example.org]}]
 
 serviceMonitor:
-  enabled: true
+  enabled: true # needs the Prometheus operator, or the installation fails
 
 resources:
   requests: {cpu: "1", memory: 2Gi}

@@ -41,4 +41,4 @@ ingress:
   tls: [{secretName: stores-example-org, hosts: [us-east.stores.example.org, stores.example.org]}]
 
 serviceMonitor:
-  enabled: true
+  enabled: true # needs the Prometheus operator, or the installation fails

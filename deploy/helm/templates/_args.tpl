@@ -10,7 +10,8 @@
 {{- $default := dict "log-format" "json" }}
 {{- if .Values.ingress.enabled }}
 {{- $host := first .Values.ingress.hosts | required "ingress.hosts: name one, such as stores.example.org" }}
-{{- $_ := set $default "advertise-url" (printf "%s://%s" (.Values.ingress.tls | empty | ternary "http" "https") $host) }}
+{{- $scheme := .Values.ingress.tls | empty | ternary "http" "https" }}
+{{- $_ := set $default "advertise-url" (printf "%s://%s" $scheme $host) }}
 {{- /* Otherwise all clients would share the rate limits of the ingress controller's address. */}}
 {{- $private := list "10.0.0.0/8" "172.16.0.0/12" "192.168.0.0/16" "100.64.0.0/10" "fc00::/7" }}
 {{- $_ := set $default "trust-proxy" $private }}

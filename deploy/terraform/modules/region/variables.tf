@@ -50,7 +50,7 @@ variable "topology" {
       "ap-southeast", "ap-southeast-1", "ap-southeast-2", "ap-southeast-3", "ap-east-1", "ap-northeast",
       "ap-northeast-1", "ap-northeast-2", "ap-northeast-3", "au-east",
     ], name)])
-    error_message = "topology: a region that is not named like one of AWS, or us-east, eu-west and the like, needs its place: at = { lat = 39.04, lng = -77.49 }."
+    error_message = "topology: a custom region name needs its place, such as at = { lat = 39.04, lng = -77.49 }."
   }
   validation {
     condition = (
