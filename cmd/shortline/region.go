@@ -45,7 +45,9 @@ func newRegionCommand(a *app) *cobra.Command {
 			short: "replace a primary that is gone", to: true,
 			long: "Makes another region primary without the old one. Every standby that may have\n" +
 				"confirmed a write must answer. --allow-data-loss ignores silent ones. That may\n" +
-				"lose acknowledged writes, so you must type the region's name."},
+				"lose acknowledged writes, so you must type the region's name. Without it, a\n" +
+				"standby that has more WAL than REGION becomes primary instead, and the command\n" +
+				"says so with an error."},
 		{verb: regions.VerbRebuild, use: "rebuild REGION", short: "copy a region's database again from the primary",
 			arg: true,
 			long: "Replaces a damaged or stuck standby with a new copy of the primary. The agent\n" +

@@ -26,7 +26,7 @@ func storeFlags(f *pflag.FlagSet, c *node.Config) {
 	f.Var((*node.Size)(&c.Edge.DetailsBytes), "details-cache", "memory for names and addresses, at least 32MiB")
 	f.DurationVar(&c.FeedRetention, "feed-retention", time.Hour,
 		"how long to keep changes for lagging nodes, at least 1h")
-	f.StringSliceVar(&r.Addrs, "redis", nil, "`addresses` of the region's Redis, or of some Redis Cluster nodes")
+	f.StringSliceVar(&r.Addrs, "redis", nil, "`addresses` of the region's Redis cache, or of some Redis Cluster nodes")
 	f.StringVar(&r.User, "redis-user", "", "Redis user `name`")
 	f.StringVar(&r.Password, "redis-password", "", "Redis `password`; prefer the environment")
 	f.BoolVar(&r.TLS, "redis-tls", false, "use TLS; Redis' certificates must name the addresses that it announces")
@@ -104,7 +104,7 @@ func regionFlags(f *pflag.FlagSet, c *node.Config) {
 	f.StringVar(&c.GossipKeyFile, "gossip-key-file", "", "`file` with one gossip key per line; reloaded on change")
 	f.StringVar(&c.NodeName, "node-name", "", "unique `name` (default: region and gossip address)")
 	f.Float64Var(&c.Capacity, "capacity", 0,
-		"`requests` per second for this node; above 80% of its total, a region sends clients on")
+		"`requests` per second for this node; above 80% of its total, a region sends clients on (0: no limit)")
 	f.StringVar(&c.Deployment, "deployment", "shortline",
 		"`name` that separates deployments in Redis, gossip and certificates")
 	f.StringVar(&c.ClusterListen, "cluster-listen", "", "`address` for forwarded writes")
@@ -153,7 +153,8 @@ func operatorFlags(f *pflag.FlagSet, c *node.Config) {
 // clusterFlags are the credentials that a process shows to others of its deployment.
 func clusterFlags(f *pflag.FlagSet, keys *[]string, id *node.Identity) {
 	f.StringSliceVar(keys, "cluster-key", nil,
-		"shared `secrets` of at least 16 bytes; the first signs, all are accepted; prefer the environment")
+		"shared `secrets` of at least 16 bytes, split at commas; the first signs, all are accepted; "+
+			"prefer the environment")
 	f.StringVar(&id.CA, "cluster-tls-ca", "",
 		"the authority's `file` (ca.pem), for mutual TLS; all cluster TLS files reload on change")
 	f.StringVar(&id.Cert, "cluster-tls-cert", "", "certificate `file`")
