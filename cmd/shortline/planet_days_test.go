@@ -392,8 +392,12 @@ func TestPlanetLateMishaps(t *testing.T) {
 				what, mend, err := m.begin(c, at)
 				c.check(err)
 				c.say("%s: %s", m.name, what)
+				// A primary with a full disk may keep running. Each write is then refused only after --write-hold, so
+				// the answers take longer than one wait allows.
 				before := l.answers()
-				c.eventually("writes are answered", func() bool { return l.answers() > before+100 })
+				for n := 25; n <= 100; n += 25 {
+					c.eventually("writes are answered", func() bool { return l.answers() > before+n })
+				}
 				c.check(mend())
 				c.say("at rest after %v", c.rest().Round(10*time.Millisecond))
 				c.end(l)
