@@ -61,7 +61,7 @@ func (n *testNode) connections(t testing.TB, want int) {
 func TestIdleConnections(t *testing.T) {
 	many := 400
 	if os.Getenv("SHORTLINE_TEST_LONG") == "1" {
-		many = 10_000 // with both ends in this process it needs some 20,000 files
+		many = 9_000 // both ends are in this process, and must fit a limit of 20,000 files
 	}
 	n := newTestNode(t, func(s *nodeSetup) { s.edge.Connections = -1 })
 	n.connections(t, 0)
