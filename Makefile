@@ -136,8 +136,8 @@ versions: ## test PostgreSQL 15 to 18, upgrades between them, Valkey and the las
 	@scripts/setup go cc redis postgres pgbouncer
 	@GO="$(GO)" scripts/versions $(ARGS)
 
-# This takes a night and needs an idle machine. Packages run one at a time, because some tests check timing. A failure
-# does not stop the remaining steps.
+# This takes two hours on two cores, and needs an idle machine. Packages run one at a time, because some tests check
+# timing. A failure does not stop the remaining steps.
 long: export SHORTLINE_TEST_LONG = 1
 long: export SHORTLINE_TEST_CALM = 15m
 long: then = $(MAKE) --no-print-directory# an alias, or make -n would run the tests too
