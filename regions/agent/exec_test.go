@@ -19,7 +19,7 @@ func program(t *testing.T, verbs string) (e *Exec, say func(status string)) {
 	dir := t.TempDir()
 	path := filepath.Join(dir, "command")
 	script := "#!/bin/sh\nD=" + dir + "\ncat > $D/request\ncase $1 in\nstatus) cat $D/status;;\n" + verbs + "\nesac\n"
-	check(t, os.WriteFile(path, []byte(script), 0o700))
+	writeScript(t, path, script)
 	say = func(status string) { check(t, os.WriteFile(filepath.Join(dir, "status"), []byte(status), 0o600)) }
 	say(execStandby)
 	e, err := NewExec(ExecConfig{Region: "eu-west", Dir: filepath.Join(dir, "agent"), Command: []string{path},
@@ -182,7 +182,7 @@ func TestExecGoesOnReceiving(t *testing.T) {
 	moving := strings.Replace(string(script), "status) cat $D/status;;",
 		`status) echo x >> $D/count; n=$(wc -l < $D/count)
 echo '{"role":"standby","system":"7","epoch":1,"timeline":1,"position":"0/300000'$n'"}';;`, 1)
-	check(t, os.WriteFile(e.cfg.Command[0], []byte(moving), 0o700))
+	writeScript(t, e.cfg.Command[0], moving)
 	if _, err := e.Detach(deadline(t), regions.Order{Epoch: 2}); err == nil ||
 		!strings.Contains(err.Error(), "still moves") {
 		t.Error(err)

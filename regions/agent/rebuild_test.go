@@ -157,9 +157,7 @@ func wrapped(t *testing.T, program, script string) string {
 			check(t, os.Symlink(filepath.Join(real.Bin, e.Name()), filepath.Join(dir, e.Name())))
 		}
 	}
-	check(t,
-		os.WriteFile(filepath.Join(dir, program),
-			[]byte("#!/bin/sh\nREAL="+filepath.Join(real.Bin, program)+"\n"+script), 0o755))
+	writeScript(t, filepath.Join(dir, program), "#!/bin/sh\nREAL="+filepath.Join(real.Bin, program)+"\n"+script)
 	for d := dir; d != "/"; d = filepath.Dir(d) { // the server's user runs it
 		_ = os.Chmod(d, 0o755|os.ModeSticky&fileMode(d))
 		if d == os.TempDir() || filepath.Dir(d) == os.TempDir() {
